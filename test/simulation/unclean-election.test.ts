@@ -47,6 +47,8 @@ test("a stopped queue, and a group that commits no leader epoch, go back once", 
     await admin.electLeaders({ type: "unclean", partitions: [place] });
     await write("a", "b", "c");
 
+    await sim.runFor(5_000);
+    expect(await admin.listGroupOffsets("g")).toMatchObject([{ offset: 1 }]);
     expect(await read()).toEqual({ queue: ["a", "b", "c"], group: ["a", "b", "c"] });
     await commit(3);
     await sim.heal();
@@ -56,3 +58,42 @@ test("a stopped queue, and a group that commits no leader epoch, go back once", 
     }
     expect(await read()).toEqual({ queue: [], group: ["c"] });
   }));
+
+test.each(["before", "during"])(
+  "a consumer that starts %s the outage, from an offset without an epoch, goes back",
+  (start) =>
+    simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+      const admin = new Admin(sim.clientOptions);
+      const producer = new Producer(sim.clientOptions);
+      const consumer = new Consumer({
+        ...sim.clientOptions,
+        groupId: "g",
+        enableAutoCommit: false,
+      });
+      const got: string[] = [];
+      const join = async () => {
+        await consumer.subscribe({ topics: [topic] });
+        void consumer.run({ eachMessage: ({ value }) => void got.push(String(value)) });
+        await sim.runFor(10_000);
+        // The log must have grown again by its next fetch.
+        consumer.pause([place]);
+      };
+      const configs = { "min.insync.replicas": 1 };
+      await admin.createTopics([{ name: topic, assignment: [[1, 2]], configs }]);
+      await producer.send({ ...place, value: "kept" });
+      await admin.alterGroupOffsets("g", [{ ...place, offset: 0 }]);
+      await sim.stopBroker(1);
+      await producer.send({ ...place, value: "lost" });
+      await admin.alterGroupOffsets("g", [{ ...place, offset: 2 }]);
+      if (start === "before") await join();
+      await sim.killBroker(2);
+      await sim.startBroker(1);
+      await sim.runFor(20_000);
+      if (start === "during") await join();
+      await admin.electLeaders({ type: "unclean", partitions: [place] });
+      for (const value of "ab") await new Producer(sim.clientOptions).send({ ...place, value });
+      consumer.resume([place]);
+      await sim.runFor(20_000);
+      expect(got).toEqual(["a", "b"]);
+    }),
+);

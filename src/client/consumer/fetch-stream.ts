@@ -59,6 +59,7 @@ function fetchedData(fetched: FetchedPartitionMessage): FetchedData {
     return {
       error: undefined,
       preferredReadReplica: fetched.preferredReadReplica ?? undefined,
+      epochBefore: fetched.epochBefore ?? undefined,
       ...common,
     };
   }

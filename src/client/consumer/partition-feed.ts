@@ -78,7 +78,11 @@ export class PartitionFeed {
   }
 
   seek(state: PartitionState, start: StartOffset): void {
-    this.driver.core.seek(state, start);
+    const { core } = this.driver;
+    const { consumedEpoch, failed, position } = state;
+    core.seek(state, start);
+    // The epoch shows whether the log is truncated below this offset before the first fetch.
+    if (start === position && !failed) core.reposition(state, start, consumedEpoch);
     // The log may have grown while the partition was not fetched.
     state.lastStableOffset = -1;
     this.driver.touch();

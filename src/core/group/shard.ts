@@ -58,6 +58,7 @@ import {
   type Dormancy,
 } from "./offsets/dormancy.ts";
 import { fetchOffsets } from "./offsets/fetch.ts";
+import type { LossOf, OnUnknownLoss } from "./offsets/losses.ts";
 import {
   OffsetManager,
   type OffsetOwner,
@@ -535,6 +536,11 @@ export class GroupShard implements StateMachine {
 
   onTopicDeleted(topic: string, topicId: TopicId): void {
     for (const group of this.#groups.values()) this.#offsets.onTopicDeleted(group, topic, topicId);
+  }
+
+  /** See `movesBack`. */
+  moveBack(lossOf: LossOf, onUnknown: OnUnknownLoss): void {
+    for (const group of this.#groups.values()) this.#offsets.moveBack(group, lossOf, onUnknown);
   }
 
   /** Finds a group's offsets of deleted topics. `topicId` is undefined if the offset has none. */

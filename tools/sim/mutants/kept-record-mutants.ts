@@ -55,9 +55,23 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
   },
   {
     name: "group-skips-the-offsets-that-are-used-again",
+    file: "src/core/group/offsets/losses.ts",
+    find: "else if (offset < value.offset)",
+    replace: "else if (false)",
+    test: "test/simulation/unclean-election.test.ts",
+  },
+  {
+    name: "offset-of-an-offline-partition-gets-no-epoch",
     file: "src/server/coordinator/groups/partition-starts.ts",
-    find: "offset < one.offset ?",
-    replace: "false ?",
+    find: "isOlder ? lossEpoch - 1 : leaderEpoch",
+    replace: "NONE",
+    test: "test/simulation/unclean-election.test.ts",
+  },
+  {
+    name: "idle-consumer-learns-no-epoch",
+    file: "src/server/operations/fetch/streaming-fetch.ts",
+    find: "!cursor.answered && cursor.lastEpoch === NONE",
+    replace: "false",
     test: "test/simulation/unclean-election.test.ts",
   },
   {

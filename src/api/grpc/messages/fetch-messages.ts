@@ -72,12 +72,13 @@ function partOf(one: StreamedPartition, broker: CallerApi): Part {
 }
 
 function restOf(
-  { divergedAt, error, leader, preferredReadReplica }: StreamedPartition,
+  { divergedAt, epochBefore, error, leader, preferredReadReplica }: StreamedPartition,
   broker: CallerApi,
 ): Uint8Array {
   if (preferredReadReplica !== undefined) {
     return CODECS.FetchedPartition.encode({ preferredReadReplica }).finish();
   }
+  if (epochBefore !== undefined) return CODECS.FetchedPartition.encode({ epochBefore }).finish();
   if (error === undefined && leader === undefined) return EMPTY_BYTES;
   const hint = hintMessage(leader, broker);
   const message = { error: errorMessage(error), leader: hint, divergedAt };

@@ -527,6 +527,10 @@ export class FetchCore {
     state.highWatermark = data.highWatermark;
     state.lastStableOffset = data.lastStableOffset ?? data.highWatermark;
     state.logStartOffset = data.logStartOffset;
+    if (data.epochBefore !== undefined && state.position === state.fetchOffset) {
+      state.consumedEpoch = data.epochBefore;
+      state.fetchedEpoch = data.epochBefore;
+    }
     if (data.batches.length === 0) return;
     let batches: Batch[];
     try {

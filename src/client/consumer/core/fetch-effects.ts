@@ -63,6 +63,8 @@ export interface FetchedData {
    * read.
    */
   readonly divergedAt?: Offset | undefined;
+  /** Of the record before the offset at which a fetch without an epoch has started. */
+  readonly epochBefore?: LeaderEpoch | undefined;
   /** The broker to fetch from instead. This fetch has ended. */
   readonly preferredReadReplica?: BrokerId | undefined;
 }

@@ -36,6 +36,7 @@ import {
   type OffsetValue,
 } from "../offsets-topic/records.ts";
 import { BARE_DORMANT_AFTER_MS, DORMANT_AFTER_MS, type Dormancy } from "./dormancy.ts";
+import { type LossOf, movesBack, type OnUnknownLoss } from "./losses.ts";
 import { isStable, latestValue, type OffsetChange, type OffsetTable } from "./offset-table.ts";
 import { withExact } from "./wide-offset.ts";
 
@@ -178,6 +179,10 @@ export class OffsetManager {
       changes.push({ topic, partition, value: undefined });
     }
     this.#propose(group, changes);
+  }
+
+  moveBack(group: OffsetOwner, ...losses: [LossOf, OnUnknownLoss]): void {
+    this.#propose(group, movesBack(group.offsets, ...losses));
   }
 
   /** Deletes the offsets regardless of the group's subscriptions. */

@@ -12,14 +12,19 @@ import {
   type Token,
 } from "../../../core/group/calls.ts";
 import { DORMANT_OFFSETS_COUNT, type Dormancy } from "../../../core/group/offsets/dormancy.ts";
+import type { LossOf } from "../../../core/group/offsets/losses.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
-import type { TopicId } from "../../../core/model/ids.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { recoveriesOf } from "../../../core/metadata/recoveries.ts";
+import { type Offset, partitionKey, type TopicId } from "../../../core/model/ids.ts";
 import { holdsRedriveMarks } from "../../../core/queue/redrive-marks.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CoordinatorShard, type LoadSummary, type ShardContext } from "../shard.ts";
 import { createGroups, type GroupKindsOptions } from "./group-kinds.ts";
+import type { WantedPartition } from "./log-ends.ts";
+import type { LogStarts } from "./partition-starts.ts";
 
 export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
   readonly onShareGroups?: (() => void) | undefined;
@@ -27,6 +32,7 @@ export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
   readonly isWatched: GroupShard["isWatched"];
   /** Returns undefined if the topic does not exist. */
   readonly topicIdOf: (topic: string) => TopicId | undefined;
+  readonly newLogStarts: () => LogStarts;
 }
 
 /** A scan over all groups yields to the event loop after this long. */
@@ -34,6 +40,7 @@ const SLICE_MS = 2;
 /** How often background work checks whether the partition accepts writes again. */
 const WRITE_RETRY_MS = 100;
 const LOGGED_GROUPS_COUNT = 20;
+const LOSS_RETRY_MS = 1_000;
 
 export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   readonly #ports: Ports;
@@ -44,6 +51,8 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   #staleOffsets: DeleteOffsets[] = [];
   #expiring = false;
   #working = false;
+  /** Counts the calls of `onLosses`. A later one ends the earlier. */
+  #lossChecksCount = 0;
 
   constructor(ports: Ports, context: ShardContext, options: GroupCoordinatorShardOptions) {
     const { config, isWatched } = options;
@@ -89,6 +98,53 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
     if (!this.active) return;
     this.machine.onTopicsChanged(this.#context.now());
     this.afterChange();
+  }
+
+  /**
+   * Stores the offsets that members would get after an unclean election or a recovery. Backups, mirrors
+   * and the lag read the stored ones, and a partition remembers only its last loss.
+   */
+  onLosses(): void {
+    const image = this.#options.image();
+    if (!this.active || image.uncleanElectionsCount + recoveriesOf(image).length === 0) return;
+    this.#moveBack(image, ++this.#lossChecksCount).catch((error: unknown) =>
+      this.#ports.fatal("moving offsets back after a loss failed", error),
+    );
+  }
+
+  async #moveBack({ topics }: MetadataImage, check: number): Promise<void> {
+    const starts = this.#options.newLogStarts();
+    const offsets = new Map<string, Offset>();
+    const open = new Map<string, WantedPartition>();
+    const lossOf: LossOf = (topicId, partition) => {
+      const epoch = topics.get(topicId)?.partitions[partition]?.lossEpoch;
+      return epoch === undefined
+        ? undefined
+        : { epoch, offset: offsets.get(partitionKey(topicId, partition)) };
+    };
+    const scan = (): void => {
+      open.clear();
+      this.machine.moveBack(lossOf, (topicId, partition, lossEpoch) =>
+        open.set(partitionKey(topicId, partition), {
+          topicId,
+          partition,
+          lossEpoch,
+          offsets: new Set(),
+        }),
+      );
+      this.afterChange();
+    };
+    scan();
+    while (open.size > 0) {
+      await starts.refresh([...open.values()]);
+      if (!this.active || check !== this.#lossChecksCount) return;
+      for (const [key, { partition, topicId }] of open) {
+        const offset = starts.lossOffset(topicId, partition);
+        if (offset !== undefined) offsets.set(key, offset);
+      }
+      if (this.writeRefusal === undefined && open.keys().some((key) => offsets.has(key))) scan();
+      else await this.#ports.timers.sleep(LOSS_RETRY_MS);
+    }
   }
 
   /** Deletes expired offsets and groups, and forgets expired producers. */
@@ -156,6 +212,7 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
     this.#staleOffsets = [];
     for (const [id, topic] of this.#deletedTopics) this.machine.onTopicDeleted(topic, id);
     this.#deletedTopics.clear();
+    this.onLosses();
     if (endOffset === 0) return;
     this.#ports.logger.info("groups were loaded", {
       partition: this.partition,

@@ -124,6 +124,7 @@ export class GroupCoordinator implements GroupApi {
           onRebalancing: (groupId) => this.#notifyWatchers(groupId),
           isWatched: (groupId, memberId) => this.#isWatched(groupId, memberId),
           topicIdOf: (topic) => image().topicIds.get(topic),
+          newLogStarts: options.newLogStarts,
         }),
     });
     const periodMs = config.offsetsRetentionCheckIntervalMs;
@@ -141,6 +142,8 @@ export class GroupCoordinator implements GroupApi {
       if (name === undefined) continue;
       for (const shard of this.#runtime.shards()) shard.onTopicDeleted(name, topicId);
     }
+    if (this.#options.image().uncleanElectionsCount !== delta.base.uncleanElectionsCount)
+      for (const shard of this.#runtime.shards()) shard.onLosses();
     if (!changesTopics(delta, this.#options.image())) return;
     for (const shard of this.#runtime.shards()) shard.onTopicsChanged();
   }

@@ -1,6 +1,8 @@
 /** Completes a member's offset fetch with what it needs in partitions that are newer than its group, or have lost records. */
+
 import type { FetchedOffset, OffsetFetchResult } from "../../../core/group/calls.ts";
 import { isAddedPartition } from "../../../core/group/offsets/beginning.ts";
+import { isBeforeLoss } from "../../../core/group/offsets/losses.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
 import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts";
 import { NONE } from "../../../core/model/ids.ts";
@@ -83,7 +85,8 @@ export async function withStarts(
 
 /**
  * An unclean election or a recovery uses offsets again. An older commit goes back to the first of them,
- * unless it has a leader epoch, with which its client finds that offset itself.
+ * unless it has a leader epoch, with which its client finds that offset itself. In a partition without a
+ * leader it gets the present epoch, because such an election may come next.
  */
 export async function afterLosses(
   ports: Ports,
@@ -92,26 +95,28 @@ export async function afterLosses(
   newLogStarts: () => LogStarts,
 ): Promise<OffsetFetchResult> {
   const older = new Map<FetchedOffset, WantedPartition>();
-  for (const one of fetched.partitions) {
+  const partitions = fetched.partitions.map((one): FetchedOffset => {
     const { partition, topicId = "" } = one;
-    const { leader = NONE, lossEpoch = NONE } =
-      image.topics.get(topicId)?.partitions[partition] ?? {};
-    // A recovery can leave partitions offline for good, and they must not stop the group's others.
-    if (one.leaderEpoch === NONE && leader !== NONE && (one.lossEpoch ?? NONE) < lossEpoch)
-      older.set(one, { topicId, partition, offsets: new Set(), lossEpoch });
-  }
-  if (older.size === 0) return fetched;
+    const state = image.topics.get(topicId)?.partitions[partition];
+    if (state === undefined || one.leaderEpoch !== NONE) return one;
+    const { leader, leaderEpoch, lossEpoch = NONE } = state;
+    const isOlder = isBeforeLoss(one, lossEpoch);
+    if (leader === NONE) return { ...one, leaderEpoch: isOlder ? lossEpoch - 1 : leaderEpoch };
+    if (isOlder) older.set(one, { topicId, partition, offsets: new Set(), lossEpoch });
+    return one;
+  });
+  if (older.size === 0) return { error: undefined, partitions };
   const starts = newLogStarts();
   const startOf = ({ partition, topicId }: WantedPartition) =>
     starts.lossOffset(topicId, partition);
   const missing = await ask(ports, starts, older, startOf);
   if (missing !== undefined) return unknownStart(missing, "no leader has answered");
-  const partitions = fetched.partitions.map((one): FetchedOffset => {
+  const movedBack = (one: FetchedOffset): FetchedOffset => {
     const wanted = older.get(one);
     const offset = wanted === undefined ? Infinity : startOf(wanted)!;
     return offset < one.offset ? { ...one, offset, exactOffset: undefined } : one;
-  });
-  return { error: undefined, partitions };
+  };
+  return { error: undefined, partitions: partitions.map(movedBack) };
 }
 
 /** Returns a partition whose start is still unknown, if there is one. */

@@ -54,6 +54,8 @@ export interface StreamedPartition {
    * With OFFSET_OUT_OF_RANGE: the offset at which this log diverges from what the client has read.
    */
   readonly divergedAt?: Offset;
+  /** In the first response to a start without an epoch, so that the client notices a later truncation. */
+  readonly epochBefore?: LeaderEpoch;
   /** The handle has ended, and the client should read from this follower (KIP-392). */
   readonly preferredReadReplica?: BrokerId;
 }

@@ -433,6 +433,8 @@ export class StreamingFetch implements FetchStreamControl {
     batches: readonly Batch[],
     release?: Release,
   ): StreamedPartition {
+    const lacksEpoch = !cursor.answered && cursor.lastEpoch === NONE;
+    const epochBefore = lacksEpoch ? cursor.reader.replica.whole.epochAt(cursor.offset - 1) : NONE;
     cursor.answered = true;
     const bytesCount = bytesOf(batches);
     const last = batches.at(-1);
@@ -454,6 +456,7 @@ export class StreamingFetch implements FetchStreamControl {
       batches,
       release,
       leader: undefined,
+      ...(epochBefore !== NONE && { epochBefore }),
     };
   }
 

@@ -5,7 +5,7 @@ import type { CallName, ClientFacts } from "./client.ts";
 import { PROGRAMS, programClient } from "./program-client.ts";
 import { run } from "./programs.ts";
 
-const PIP_VERSION = "2.16.1";
+const PIP_VERSION = "2.16.2";
 const INSTALL_MS = 120_000;
 const SINCE_2 = "confluent-kafka has it since 2.x";
 

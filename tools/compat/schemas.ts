@@ -23,10 +23,10 @@ import { LongRun, run } from "./programs.ts";
 import { DESCRIPTORS, MONEY, ORDER, SCHEMAS } from "./schema-samples.ts";
 import { check, difference, type Suite, type SuiteContext } from "./suite.ts";
 
-const PYTHON_VERSION = "2.16.1";
-const PROTOC_VERSION = "1.86.0";
+const PYTHON_VERSION = "2.16.2";
+const PROTOC_VERSION = "1.86.1";
 const CONFLUENT_VERSION = "1.10.1";
-const KAFKAJS_VERSION = "3.9.0";
+const KAFKAJS_VERSION = "4.1.0";
 const INSTALL_MS = 300_000;
 export const SERIALIZERS = {
   AVRO: avroSerializer,

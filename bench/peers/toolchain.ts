@@ -27,11 +27,11 @@ export function kloadProgram(): string {
   mkdirSync(join(peersHome(), "bin"), { recursive: true });
   const compiler = process.env["CC"] ?? "cc";
   const output = `${program}.${process.pid}`;
-  const flags = ["-O2", "-o", output, KLOAD_SOURCE, "-lrdkafka", "-lpthread"];
+  const flags = ["-std=c23", "-O2", "-o", output, KLOAD_SOURCE, "-lrdkafka", "-lpthread"];
   const { error, status, stderr } = spawnSync(compiler, flags, { encoding: "utf8" });
   if (error !== undefined) {
     throw new MissingProgram(
-      `kload needs a C compiler, and ${compiler} was not found (Debian: gcc)`,
+      `kload needs a C compiler for C23, such as GCC 16, and ${compiler} was not found`,
     );
   }
   if (status !== 0) {

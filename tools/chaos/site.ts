@@ -35,5 +35,15 @@ export function surveySite(directory: string): Site {
 
 /** Returns the reason if it cannot be compiled. */
 export function compileShim(output: string): string | undefined {
-  return refusalOf(["cc", "-O2", "-shared", "-fPIC", "-o", output, SHIM_SOURCE, "-ldl"]);
+  return refusalOf([
+    "cc",
+    "-std=c23",
+    "-O2",
+    "-shared",
+    "-fPIC",
+    "-o",
+    output,
+    SHIM_SOURCE,
+    "-ldl",
+  ]);
 }

@@ -42,8 +42,8 @@ async function main(): Promise<number> {
     .parse()
     .opts<Options>();
   requireMachine([
-    ["javac", "-version", "default-jdk-headless"],
-    ["mvn", "--version", "maven"],
+    ["javac", "-version"],
+    ["mvn", "--version"],
   ]);
   const directory = mkdtempSync(join(tmpdir(), "ottla-kafka-tests-"));
   const options: PlayOptions = {

@@ -15,6 +15,7 @@
  * gap:        produces 100 bytes to partition 0 every 2 ms, and reports the longest time between
  *             two acks. Kill the leader while it runs.
  */
+#define _GNU_SOURCE
 #include <getopt.h>
 #include <librdkafka/rdkafka.h>
 #include <pthread.h>

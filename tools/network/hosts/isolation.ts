@@ -7,11 +7,11 @@ import { refusalOf } from "../../chaos/command.ts";
 
 const MARK = "OTTLA_NETWORK_ISOLATED";
 
-/** Each program, an option with which it only prints, and its Debian package. */
-export type Program = readonly [name: string, option: string, debianPackage: string];
+/** Each program, an option with which it only prints, and its Debian package unless that is too old. */
+export type Program = readonly [name: string, option: string, debianPackage?: string];
 
 const PROGRAMS: readonly Program[] = [
-  ["cc", "--version", "gcc"],
+  ["cc", "--version"],
   ["ip", "-V", "iproute2"],
   ["mount", "--version", "mount"],
   ["nsenter", "--version", "util-linux"],
@@ -32,8 +32,10 @@ export function requireMachine(others: readonly Program[] = []): void {
   const missing = [...PROGRAMS, ...others].filter(([name, option]) => refusalOf([name, option]));
   if (missing.length > 0) {
     const names = missing.map(([name]) => name).join(", ");
-    const packages = [...new Set(missing.map(([, , debianPackage]) => debianPackage))].join(" ");
-    throw new Error(`Not on the PATH: ${names}. On Debian, run: apt-get install ${packages}`);
+    const packages = [...new Set(missing.flatMap(([, , debianPackage]) => debianPackage ?? []))];
+    const hint =
+      packages.length > 0 ? ` On Debian, run: apt-get install ${packages.join(" ")}` : "";
+    throw new Error(`Not on the PATH: ${names}.${hint}`);
   }
   const refusal = refusalOf([...UNSHARE, "ip", "tuntap", "add", "mode", "tun"]);
   if (refusal !== undefined)

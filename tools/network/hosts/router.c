@@ -21,7 +21,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sched.h>
-#include <stdbool.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,6 +43,11 @@ struct packet {
   struct virtio_net_hdr offload;
   unsigned char ip[];
 };
+
+/* `offload` and `ip` as one buffer. A pointer to `offload` may not reach beyond that member. */
+static void *frame_of(struct packet *packet) {
+  return (char *)packet + offsetof(struct packet, offload);
+}
 
 /* One direction between two hosts. */
 struct link {
@@ -213,7 +218,7 @@ static void route(int from, struct packet *packet) {
 static void receive(int host) {
   for (int turn = 0; turn < READS_PER_TURN; turn++) {
     struct packet *packet = new_packet(IP_BYTES_MAX);
-    int bytes = read(inputs[host].fd, &packet->offload, sizeof packet->offload + IP_BYTES_MAX);
+    int bytes = read(inputs[host].fd, frame_of(packet), sizeof packet->offload + IP_BYTES_MAX);
     if (bytes <= 0) {
       free(packet);
       return;
@@ -232,7 +237,7 @@ static double deliver(void) {
       struct packet *packet;
       while ((packet = link->first) != NULL && packet->due_ms <= now) {
         /* A device that is down refuses the packet, which is then lost. */
-        if (write(inputs[to].fd, &packet->offload, sizeof packet->offload + packet->ip_bytes) > 0)
+        if (write(inputs[to].fd, frame_of(packet), sizeof packet->offload + packet->ip_bytes) > 0)
           link->delivered_bytes += packet->ip_bytes;
         link->first = packet->next;
         free(packet);

@@ -24,7 +24,7 @@ export class Router {
 
   static async start(directory: string): Promise<Router> {
     const program = join(directory, "router");
-    await run(["cc", "-O2", "-Wall", "-fno-strict-aliasing", "-o", program, SOURCE]);
+    await run(["cc", "-std=c23", "-O2", "-Wall", "-fno-strict-aliasing", "-o", program, SOURCE]);
     return new Router(program);
   }
 

@@ -12,8 +12,6 @@ const TASK_TIMEOUT_MS = 120_000;
 export interface ClientFacts {
   readonly driver: keyof typeof DRIVERS;
   readonly directory: string;
-  /** The Node binary that runs the client. */
-  readonly node: string;
 }
 
 export type Load = Pick<Task, "valueBytes" | "records" | "single"> & {
@@ -28,12 +26,9 @@ export class ClientProcess implements Disposable {
   readonly #cluster: Servers;
   readonly #child: ChildProcess;
 
-  private constructor(cluster: Servers, { driver, directory, node }: ClientFacts) {
+  private constructor(cluster: Servers, { driver, directory }: ClientFacts) {
     this.#cluster = cluster;
-    this.#child = fork(WORKER, [driver, directory], {
-      execPath: node,
-      execArgv: ["--no-warnings"],
-    });
+    this.#child = fork(WORKER, [driver, directory], { execArgv: ["--no-warnings"] });
   }
 
   static async start(cluster: Servers, facts: ClientFacts): Promise<ClientProcess> {

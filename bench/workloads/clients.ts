@@ -11,7 +11,6 @@ import { ClientProcess, type Load } from "../clients/client-process.ts";
 import type { Result } from "../clients/worker.ts";
 import type { Figure } from "../report.ts";
 
-const PLATFORMATIC_VERSION = "2.15.0";
 /** `records` is what each consumer reads. */
 const SIZES = [
   { title: "1 KiB", valueBytes: 1024, records: 100_000 },
@@ -31,7 +30,7 @@ export async function clients(runs: number, baseline?: string): Promise<Figure[]
   if (baseline !== undefined && !existsSync(join(baseline, "dist", "client", "index.js"))) {
     throw new Error(`--baseline is ${baseline}; it must be a copy of Ottla after npm run build`);
   }
-  const installed = await installPlatformatic(PLATFORMATIC_VERSION);
+  const installed = await installPlatformatic();
   const figures = new Map<string, Figure>();
   const add: Add = (name, unit, value) => {
     figures.set(name, { name, unit, values: [...(figures.get(name)?.values ?? []), value] });
@@ -47,16 +46,16 @@ export async function clients(runs: number, baseline?: string): Promise<Figure[]
   return [...figures.values()];
 }
 
-/** All clients run on the Node version that `@platformatic/kafka` needs. */
+/** `directory` is where `@platformatic/kafka` is installed. */
 async function compareClients(
   cluster: Cluster,
-  { directory, node }: { readonly directory: string; readonly node: string },
+  directory: string,
   run: number,
   add: Add,
 ): Promise<void> {
-  using sdk = await ClientProcess.start(cluster, { driver: "sdk", directory: PACKAGE_ROOT, node });
-  using kafkajs = await ClientProcess.start(cluster, { driver: "kafkajs", directory, node });
-  using plt = await ClientProcess.start(cluster, { driver: "platformatic", directory, node });
+  using sdk = await ClientProcess.start(cluster, { driver: "sdk", directory: PACKAGE_ROOT });
+  using kafkajs = await ClientProcess.start(cluster, { driver: "kafkajs", directory });
+  using plt = await ClientProcess.start(cluster, { driver: "platformatic", directory });
   const named = Object.entries({ SDK: sdk, kafkajs, "@platformatic/kafka": plt });
   for (const [, client] of named) {
     await client.consume((await client.produce(WARM_UP)).topic, WARM_UP);
@@ -91,8 +90,7 @@ function timed(valueBytes: number, durationMs: number): Load {
  * rate does. A run's figure is the median of several short pairs.
  */
 async function compareBuilds(cluster: Cluster, baseline: string, add: Add): Promise<void> {
-  const start = (directory: string) =>
-    ClientProcess.start(cluster, { driver: "sdk", directory, node: process.execPath });
+  const start = (directory: string) => ClientProcess.start(cluster, { driver: "sdk", directory });
   using ours = await start(PACKAGE_ROOT);
   using theirs = await start(baseline);
   const { topic, records } = await ours.produce({ ...BASELINE_LOAD, records: 500_000 });

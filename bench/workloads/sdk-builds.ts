@@ -47,7 +47,6 @@ async function warmedUp(directory: string): Promise<Loads> {
   const client = await ClientProcess.start(cluster, {
     driver: "sdk",
     directory: resolve(directory),
-    node: process.execPath,
   });
   const { topic, records } = await client.produce(BACKLOG);
   const megabytesOf = ({ recordsPerSecond }: Result): number =>

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { installPipPython } from "./confluent-kafka.ts";
 import { buildGoProgram } from "./go-clients.ts";
 import { checkSecurityTools, javaLogins } from "./java-security.ts";
-import { installPlatformatic, PLATFORMATIC_VERSION } from "./platformatic.ts";
+import { installPlatformatic } from "./platformatic.ts";
 import { PROGRAMS } from "./program-client.ts";
 import { run } from "./programs.ts";
 import {
@@ -71,10 +71,8 @@ const CLIENTS: readonly LoginClient[] = [
   },
   {
     name: "@platformatic/kafka",
-    async install({ cacheDirectory }) {
-      const { directory, node } = await installPlatformatic(PLATFORMATIC_VERSION, cacheDirectory);
-      return program(node, NODE_PROGRAM, directory);
-    },
+    install: async ({ cacheDirectory }) =>
+      program(process.execPath, NODE_PROGRAM, await installPlatformatic(cacheDirectory)),
   },
   { name: "kafkajs", install: async () => program(process.execPath, NODE_PROGRAM) },
   goLogins("franz-go"),

@@ -1,4 +1,4 @@
-/** KafkaJS, or @platformatic/kafka from DIRECTORY, with each login: `NODE logins.mjs [DIRECTORY]`. See logins.ts. */
+/** KafkaJS, or @platformatic/kafka from DIRECTORY, with each login: `node logins.mjs [DIRECTORY]`. See logins.ts. */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";

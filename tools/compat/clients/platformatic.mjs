@@ -1,4 +1,4 @@
-/** @platformatic/kafka: `NODE platformatic.mjs DIRECTORY CALL`, see program-client.ts. */
+/** @platformatic/kafka: `node platformatic.mjs DIRECTORY CALL`, see program-client.ts. */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";

@@ -13,6 +13,7 @@ export const JAVA: readonly string[] = [
   "-XX:TieredStopAtLevel=1",
   "-XX:+UseSerialGC",
   "-Xmx512m",
+  "--enable-native-access=ALL-UNNAMED",
   "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 ];
 
@@ -20,6 +21,7 @@ export const JAVAC: readonly string[] = [
   "javac",
   "-J-XX:TieredStopAtLevel=1",
   "-J-XX:+UseSerialGC",
+  "--release=25",
 ];
 
 export function examplePath(example: string, file: string): string {

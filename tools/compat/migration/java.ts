@@ -3,7 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
 import { KAFKA_VERSION } from "../../support/kafka-version.ts";
-import { examplePath, installJars, installPom, JAVA } from "../jars.ts";
+import { examplePath, installJars, installPom, JAVA, JAVAC } from "../jars.ts";
 import { LongRun, run, STEP_MS } from "../programs.ts";
 import type { SuiteContext } from "../suite.ts";
 
@@ -25,7 +25,7 @@ export async function installJava(context: SuiteContext): Promise<Java> {
     ? await installJars(EXAMPLE, cacheDirectory, version)
     : newest;
   const sources = join(COMPAT, "clients", "migration");
-  const javac = ["javac", "-J-XX:TieredStopAtLevel=1", "-cp", newest, "-sourcepath", sources];
+  const javac = [...JAVAC, "-cp", newest, "-sourcepath", sources];
   const files = [join(sources, "Driver.java"), examplePath(EXAMPLE, "WordCount.java")];
   await run([...javac, "-d", directory, ...files]);
   return {

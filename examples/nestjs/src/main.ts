@@ -3,9 +3,9 @@ import "reflect-metadata";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import { ClientsModule } from "@nestjs/microservices";
-import { BillingController } from "./billing.controller";
-import { kafka } from "./kafka";
-import { ShopController } from "./shop.controller";
+import { BillingController } from "./billing.controller.js";
+import { kafka } from "./kafka.js";
+import { ShopController } from "./shop.controller.js";
 
 @Module({
   imports: [ClientsModule.register([{ name: "KAFKA", ...kafka("shop") }])],

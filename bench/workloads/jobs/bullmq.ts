@@ -17,7 +17,8 @@ import {
   PAYLOAD,
 } from "./load.ts";
 
-const BULLMQ_VERSION = "5.81.6";
+const BULLMQ_VERSION = "6.9.14";
+const IOREDIS_VERSION = "6.2.0";
 const HOST = "127.0.0.1";
 const INSTALL = { stdio: "ignore", timeout: 300_000 } as const;
 
@@ -108,11 +109,12 @@ export async function startBullMq(): Promise<BullMqPeer> {
 }
 
 function installBullMq(): BullMq {
-  const cwd = join(peersHome(), `bullmq-${BULLMQ_VERSION}`);
+  const cwd = join(peersHome(), `bullmq-${BULLMQ_VERSION}-${IOREDIS_VERSION}`);
   if (!existsSync(join(cwd, "done"))) {
     mkdirSync(cwd, { recursive: true });
     writeFileSync(join(cwd, "package.json"), JSON.stringify({ private: true }));
-    execFileSync("npm", ["install", "--no-audit", `bullmq@${BULLMQ_VERSION}`], { cwd, ...INSTALL });
+    const packages = [`bullmq@${BULLMQ_VERSION}`, `ioredis@${IOREDIS_VERSION}`];
+    execFileSync("npm", ["install", "--no-audit", ...packages], { cwd, ...INSTALL });
     writeFileSync(join(cwd, "done"), "");
   }
   return createRequire(join(cwd, "package.json"))("bullmq") as BullMq;

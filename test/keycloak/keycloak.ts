@@ -1,4 +1,4 @@
-/** Runs Keycloak from Maven Central on loopback. Needs `mvn`, `tar`, and Java 21 or later in JAVA_HOME. */
+/** Runs Keycloak from Maven Central on loopback. Needs `mvn`, `tar`, and Java 25 in JAVA_HOME. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -51,8 +51,7 @@ export async function startKeycloak(directory: string, publicUrl: string): Promi
       if (log.includes("Listening on")) resolve();
     });
     closed.then(
-      () =>
-        reject(new Error(`Keycloak did not start; it needs Java 21 or later in JAVA_HOME\n${log}`)),
+      () => reject(new Error(`Keycloak did not start; it needs Java 25 in JAVA_HOME\n${log}`)),
       reject,
     );
   });

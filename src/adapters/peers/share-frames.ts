@@ -81,7 +81,7 @@ function callOf(call: In.ShareCall): ShareCall {
     leaderEpoch,
     sequence,
     ...(call.ifStarted ? { ifStarted: true } : {}),
-    ...(call.loss && { loss: call.loss }),
+    ...(call.epochsToLoss.length > 0 && { epochsToLoss: call.epochsToLoss }),
   };
   if (!call.state) return call.awaitsHandover ? { awaitsHandover: true, ...request } : request;
   return { stateEpoch: call.stateEpoch, state: fromWire(call.state), ...request };

@@ -88,8 +88,11 @@ export interface ShareStateRequest extends SharePartitionId {
   readonly awaitsHandover?: boolean | undefined;
   /** A read for an inspection is refused unless the group has a start offset to keep. */
   readonly ifStarted?: boolean | undefined;
-  /** Of a read: the partition's `lossEpoch`, and where it began. Older state past that is about other records. */
-  readonly loss?: { readonly epoch: LeaderEpoch; readonly offset: Offset } | undefined;
+  /**
+   * Of a read, if the partition has a `lossEpoch`: where that began, after the epochs just before it. Older
+   * state is about other records from the start of the next epoch on.
+   */
+  readonly epochsToLoss?: readonly { readonly epoch: LeaderEpoch; readonly startOffset: Offset }[];
 }
 
 export interface ShareStateWrite extends ShareStateRequest {

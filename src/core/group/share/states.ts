@@ -306,11 +306,12 @@ function afterLoss(
     leaderEpoch,
     state,
   }: { readonly leaderEpoch: LeaderEpoch; readonly state: SharePartitionState },
-  { loss }: ShareStateRequest,
+  { epochsToLoss }: ShareStateRequest,
 ): SharePartitionState {
-  if (loss === undefined || leaderEpoch === NONE || leaderEpoch >= loss.epoch) return state;
+  const end = epochsToLoss?.find(({ epoch }) => epoch > leaderEpoch)?.startOffset;
+  if (end === undefined || leaderEpoch === NONE) return state;
   const ranges = state.ranges
-    .filter(({ firstOffset }) => firstOffset < loss.offset)
-    .map((range) => ({ ...range, lastOffset: Math.min(range.lastOffset, loss.offset - 1) }));
-  return { ...state, startOffset: Math.min(state.startOffset, loss.offset), ranges };
+    .filter(({ firstOffset }) => firstOffset < end)
+    .map((range) => ({ ...range, lastOffset: Math.min(range.lastOffset, end - 1) }));
+  return { ...state, startOffset: Math.min(state.startOffset, end), ranges };
 }

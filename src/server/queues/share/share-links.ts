@@ -77,7 +77,7 @@ export class ShareLinks implements ShareStore {
       sequence,
       awaitsHandover,
       ifStarted: request.ifStarted,
-      ...(request.loss && { loss: request.loss }),
+      ...(request.epochsToLoss && { epochsToLoss: request.epochsToLoss }),
     });
   }
 

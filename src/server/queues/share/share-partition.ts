@@ -62,6 +62,7 @@ interface Commit {
 
 /** Long enough for a coordinator's failover, and shorter than clients' request timeouts. */
 export const COMMIT_TIMEOUT_MS = 10_000;
+const EARLIER_EPOCHS_COUNT = 100;
 const TIMED_OUT: ItemError = {
   code: "REQUEST_TIMED_OUT",
   message: `the group's coordinator did not store the acknowledgement within ${COMMIT_TIMEOUT_MS} ms`,
@@ -460,12 +461,17 @@ export class SharePartition implements LeaderListener {
     return { groupId: this.#groupId, topicId, partition, leaderEpoch, sequence };
   }
 
-  #lastLoss(): Pick<ShareStateRequest, "loss"> {
-    const { name, whole } = this.leader;
+  #lastLoss(): Pick<ShareStateRequest, "epochsToLoss"> {
+    const { log, name, whole } = this.leader;
     const epoch = this.#context.image().topics.get(name.topicId)?.partitions[
       name.partition
     ]?.lossEpoch;
-    return epoch === undefined ? {} : { loss: { epoch, offset: whole.epochStart(epoch) } };
+    if (epoch === undefined) return {};
+    // The partition remembers only its last loss, and these may have been losses too.
+    const earlier = log.epochs.starts
+      .filter((one) => one.epoch < epoch)
+      .slice(-EARLIER_EPOCHS_COUNT);
+    return { epochsToLoss: [...earlier, { epoch, startOffset: whole.epochStart(epoch) }] };
   }
 
   async #load(ifStarted: boolean): Promise<void> {

@@ -47,17 +47,20 @@ const commitOffset = () => {
   return world.call<PartitionsResult>((token) => world.shard.commit(token, request, world.now));
 };
 
-test("the state from before an unclean election is cut back to its first offset, once", () => {
+test("the state from before two unclean elections is cut back to the first, once", () => {
   join("a");
   const { stateEpoch } = read(1, 0);
   write(1, 1, stateEpoch);
-  const loss = { epoch: 2, offset: 2 ** 41 + 2 };
+  const epochsToLoss = [0, 2 ** 41 + 2, 2 ** 42 + 9].map((startOffset, at) => ({
+    epoch: at + 1,
+    startOffset,
+  }));
   const readAfterLoss = (leaderEpoch: number) =>
-    world.access({ ...world.request("t", leaderEpoch, 0), loss }).state;
+    world.access({ ...world.request("t", leaderEpoch, 0), epochsToLoss }).state;
   const [first, second] = STATE.ranges;
-  expect(readAfterLoss(2).ranges).toEqual([first, { ...second, lastOffset: 2 ** 41 + 1 }]);
-  write(2, 1, stateEpoch);
-  expect(readAfterLoss(3).ranges).toEqual(STATE.ranges);
+  expect(readAfterLoss(3).ranges).toEqual([first, { ...second, lastOffset: 2 ** 41 + 1 }]);
+  write(3, 1, stateEpoch);
+  expect(readAfterLoss(4).ranges).toEqual(STATE.ranges);
 });
 
 describe("a partition that no leader has read", () => {

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { Admin, Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { simulate } from "../../src/simulation/index.ts";
+import { codecs, Streams, Topology, topic as topicOf } from "../../src/streams/index.ts";
 
 const place = { topic: "events", partition: 0 };
 const { topic } = place;
@@ -97,3 +98,39 @@ test.each(["before", "during"])(
       expect(got).toEqual(["a", "b"]);
     }),
 );
+
+test("a stopped streams application counts the new records, and each once", () =>
+  simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    const write = async (...keys: string[]) => {
+      await using producer = new Producer(sim.clientOptions);
+      for (const key of keys) await producer.send({ ...place, key, value: "" });
+    };
+    const countsOf = async (...keys: string[]) => {
+      const topology = new Topology();
+      const text = { key: codecs.string, value: codecs.string };
+      const counts = topology.stream(topicOf(topic, text)).count("n");
+      await using app = new Streams(topology, {
+        ...sim.clientOptions,
+        applicationId: "app",
+        stateDir: "/state",
+      });
+      await Promise.race([app.run(), sim.runFor(30_000)]);
+      return await Promise.all(keys.map((key) => app.query(counts).get(key)));
+    };
+    const configs = { "min.insync.replicas": 1 };
+    await admin.createTopics([{ name: topic, assignment: [[1, 2]], configs }]);
+    await write("kept");
+    await countsOf();
+    await sim.stopBroker(1);
+    await write("lost", "lost");
+    expect(await countsOf("kept", "lost")).toEqual([1, 2]);
+    await sim.killBroker(2);
+    await sim.startBroker(1);
+    await sim.runFor(20_000);
+    await admin.electLeaders({ type: "unclean", partitions: [place] });
+    await write("new", "new", "new");
+    await sim.runFor(5_000);
+    expect(await countsOf("kept", "new")).toEqual([1, 3]);
+    expect(await countsOf("kept", "new")).toEqual([1, 3]);
+  }));

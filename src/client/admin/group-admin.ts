@@ -92,6 +92,8 @@ export interface GroupOffset extends TopicPartition {
   readonly metadata: string;
   /** In ms since the Unix epoch; -1 if no offset is committed. */
   readonly commitTimestampMs: number;
+  /** Set if it was moved back because an unclean election or a recovery removed the records from here on. */
+  readonly isMovedBack?: boolean;
 }
 
 export interface GroupOffsetChange extends TopicPartition {
@@ -159,7 +161,8 @@ export async function listGroupOffsets(
 ): Promise<readonly GroupOffset[]> {
   const request = { groupId, partitions: partitions.map(named), requireStable };
   return (await fetchGroupOffsets(cluster, request, options)).map(
-    ({ commitTimestampMs, leaderEpoch, metadata, offset, partition, topic }) => ({
+    ({ commitTimestampMs, isMovedBack, leaderEpoch, metadata, offset, partition, topic }) => ({
+      ...(isMovedBack && { isMovedBack }),
       topic,
       partition,
       offset,

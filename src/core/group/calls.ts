@@ -224,6 +224,7 @@ export interface FetchedOffset extends PartitionResult, WideOffset {
   readonly mirrorSinceMs?: number | undefined;
   /** The partition's `lossEpoch` at the commit. */
   readonly lossEpoch?: LeaderEpoch;
+  readonly isMovedBack?: boolean;
 }
 
 export interface OffsetFetchResult {

@@ -50,6 +50,8 @@ export interface OffsetValue extends WideOffset {
   readonly mirrorSinceMs?: number;
   /** The partition's `lossEpoch` at the commit, if it had one. From `metadata.version` 14. */
   readonly lossEpoch?: LeaderEpoch;
+  /** The coordinator has moved it back to where that epoch began. */
+  readonly isMovedBack?: boolean;
 }
 
 export interface MemberValue {
@@ -96,6 +98,8 @@ const MIRROR_SINCE_TAG = 10_003;
 /** The expiry of a commit on a mirror. Version 1, which has a field for it, has no tags. */
 const EXPIRY_TAG = 10_004;
 const LOSS_EPOCH_TAG = 10_005;
+/** In place of the previous one. */
+const MOVED_BACK_TAG = 10_006;
 const COMPLETING = "\u0001";
 
 /** Keys and offset values are small and frequent, so they share one buffer and are copied out. */
@@ -192,7 +196,8 @@ export function encodeOffsetValue(value: OffsetValue): Uint8Array {
     writeTag(writer, isCopied ? COPIED_TAG : TOPIC_ID_TAG, topicId);
     if (mirrorSinceMs !== undefined) writeTag(writer, MIRROR_SINCE_TAG, String(mirrorSinceMs));
     if (expires) writeTag(writer, EXPIRY_TAG, String(expireTimestampMs));
-    if (lossEpoch !== undefined) writeTag(writer, LOSS_EPOCH_TAG, String(lossEpoch));
+    if (lossEpoch !== undefined)
+      writeTag(writer, value.isMovedBack ? MOVED_BACK_TAG : LOSS_EPOCH_TAG, String(lossEpoch));
   }
   return writer.toBytes();
 }
@@ -224,10 +229,13 @@ export function decodeOffsetValue(bytes: Uint8Array, likelyTopicId?: TopicId): O
     let isCopied = false;
     let mirrorSinceMs: number | undefined;
     let lossEpoch: LeaderEpoch | undefined;
+    let isMovedBack = false;
     readTags(reader, version, (tag, end) => {
       isCopied ||= tag === COPIED_TAG;
       if (tag === EXPIRY_TAG) expireTimestampMs = Number(reader.rawString(end));
-      if (tag === LOSS_EPOCH_TAG) lossEpoch = Number(reader.rawString(end));
+      isMovedBack ||= tag === MOVED_BACK_TAG;
+      if (tag === LOSS_EPOCH_TAG || tag === MOVED_BACK_TAG)
+        lossEpoch = Number(reader.rawString(end));
       if (tag === MIRROR_SINCE_TAG) mirrorSinceMs = Number(reader.rawString(end));
       if (tag === TOPIC_ID_TAG || tag === COPIED_TAG)
         topicId = reader.rawString(end, likelyTopicId);
@@ -241,6 +249,7 @@ export function decodeOffsetValue(bytes: Uint8Array, likelyTopicId?: TopicId): O
       topicId,
     };
     if (lossEpoch !== undefined) value = { ...value, lossEpoch };
+    if (isMovedBack) value = { ...value, isMovedBack };
     if (isCopied) return { ...value, isCopied };
     if (mirrorSinceMs !== undefined) value = { ...value, mirrorSinceMs };
     return exactOffset === undefined ? value : { ...value, exactOffset };

@@ -26,7 +26,10 @@ export function fetchOffsets(
     }
     const { offset, leaderEpoch, metadata, commitTimestampMs, topicId, mirrorSinceMs } = value;
     const found = { offset, leaderEpoch, metadata, commitTimestampMs, topicId, mirrorSinceMs };
-    const loss = value.lossEpoch !== undefined && { lossEpoch: value.lossEpoch };
+    const loss = value.lossEpoch !== undefined && {
+      lossEpoch: value.lossEpoch,
+      isMovedBack: value.isMovedBack === true,
+    };
     return withExact({ topic, partition, error: undefined, ...found, ...loss }, value);
   };
   const partitions: FetchedOffset[] = [];

@@ -47,7 +47,7 @@ export function movesBack(
       changes.push({
         topic,
         partition,
-        value: { ...value, offset, exactOffset: undefined, lossEpoch },
+        value: { ...value, offset, exactOffset: undefined, lossEpoch, isMovedBack: true },
       });
   }
   return changes;

@@ -312,7 +312,12 @@ export class GroupCoordinator implements GroupApi {
     const stored = await this.#fetchStored(shard, request);
     if (request.starts === undefined || stored.error !== undefined) return stored;
     const { image, newLogStarts } = this.#options;
-    const fetched = await afterLosses(this.#ports, stored, image(), newLogStarts);
+    const fetched = await afterLosses(
+      this.#ports,
+      stored,
+      { image: image(), isSdk: request.starts === "times" },
+      newLogStarts,
+    );
     if (fetched.error !== undefined) return fetched;
     const group = { groupId: request.groupId, groups: shard.machine, image: image() };
     if (request.starts === "times") return withBeginnings(fetched, group);

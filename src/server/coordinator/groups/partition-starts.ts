@@ -86,12 +86,13 @@ export async function withStarts(
 /**
  * An unclean election or a recovery uses offsets again. An older commit goes back to the first of them,
  * unless it has a leader epoch, with which its client finds that offset itself. In a partition without a
- * leader it gets the present epoch, because such an election may come next.
+ * leader the SDK gets it with the present epoch, because such an election may come next. Other clients do
+ * not: librdkafka commits nothing from an epoch below the one that it has fetched.
  */
 export async function afterLosses(
   ports: Ports,
   fetched: OffsetFetchResult,
-  image: MetadataImage,
+  { image, isSdk }: { readonly image: MetadataImage; readonly isSdk: boolean },
   newLogStarts: () => LogStarts,
 ): Promise<OffsetFetchResult> {
   const older = new Map<FetchedOffset, WantedPartition>();
@@ -101,7 +102,8 @@ export async function afterLosses(
     if (state === undefined || one.leaderEpoch !== NONE) return one;
     const { leader, leaderEpoch, lossEpoch = NONE } = state;
     const isOlder = isBeforeLoss(one, lossEpoch);
-    if (leader === NONE) return { ...one, leaderEpoch: isOlder ? lossEpoch - 1 : leaderEpoch };
+    if (leader === NONE)
+      return isSdk ? { ...one, leaderEpoch: isOlder ? lossEpoch - 1 : leaderEpoch } : one;
     if (isOlder) older.set(one, { topicId, partition, offsets: new Set(), lossEpoch });
     return one;
   });
@@ -114,7 +116,9 @@ export async function afterLosses(
   const movedBack = (one: FetchedOffset): FetchedOffset => {
     const wanted = older.get(one);
     const offset = wanted === undefined ? Infinity : startOf(wanted)!;
-    return offset < one.offset ? { ...one, offset, exactOffset: undefined } : one;
+    return offset < one.offset
+      ? { ...one, offset, exactOffset: undefined, isMovedBack: true }
+      : one;
   };
   return { error: undefined, partitions: partitions.map(movedBack) };
 }

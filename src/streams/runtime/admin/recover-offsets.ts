@@ -38,6 +38,7 @@ export function recoverOffsets(options: ApplicationOptions): Promise<readonly Re
       const last = history.ids.has(topic) ? lastCommitOf(history, { topic, partition }) : undefined;
       const current = offsets.find((each) => each.topic === topic && each.partition === partition);
       if (last === undefined || (current?.offset ?? NONE) >= last.offset) return [];
+      if (current?.isMovedBack) return [];
       // The mirror may lack the outputs of the later commits, so that input must be read again.
       if (current !== undefined && isBehindMirror(history, current)) return [];
       if (isRestored(history, last)) {

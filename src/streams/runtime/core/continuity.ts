@@ -23,6 +23,8 @@ export interface Committed {
   /** Negative if the group has none. */
   readonly offset: number;
   readonly metadata: string;
+  /** The log lost the records from `offset` on, so those that it has there now are new. */
+  readonly isMovedBack?: boolean;
 }
 
 export interface History {
@@ -171,7 +173,7 @@ function checkNotRewound(history: History, { lineage }: Plan, input: Committed):
   const { offset, partition, topic } = input;
   const last = lastCommitOf(history, input);
   if (last === undefined || Math.max(0, offset) >= last.offset) return;
-  if (isBehindMirror(history, input)) return;
+  if (input.isMovedBack || isBehindMirror(history, input)) return;
   const holder = lineage.fed.get(topic)?.findLast((name) => {
     const id = ids.get(name);
     return id !== undefined && (isRestored(history, last) || last.fedIds.includes(id));

@@ -29,9 +29,9 @@ export async function restoreTask(
   const partitions = subtopology.sources.map(({ topic }) => ({ topic, partition }));
   const fetched = await abortable(feed.group.offsets.committed(partitions), signal);
   // A decoded message inherits its zeros, so a later spread would lose them.
-  const committed = fetched.map(({ createdMs, metadata, offset, topic }) =>
+  const committed = fetched.map(({ createdMs, isMovedBack, metadata, offset, topic }) =>
     taskInput(
-      { topic, partition, offset, metadata },
+      { topic, partition, offset, metadata, isMovedBack: isMovedBack === true },
       !topics.isInternal(topic) && topics.known.isAdded({ topic, partition }, createdMs ?? 0),
     ),
   );

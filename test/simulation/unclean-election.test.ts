@@ -134,3 +134,37 @@ test("a stopped streams application counts the new records, and each once", () =
     expect(await countsOf("kept", "new")).toEqual([1, 3]);
     expect(await countsOf("kept", "new")).toEqual([1, 3]);
   }));
+
+test("a streams application stops if its repartition topic has lost records", () =>
+  simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    const internal = { topic: "app-all-repartition", partition: 0 };
+    const count = async () => {
+      await new Producer(sim.clientOptions).send({ ...place, key: "k", value: "" });
+      const topology = new Topology();
+      const text = { key: codecs.string, value: codecs.string };
+      topology
+        .stream(topicOf(topic, text))
+        .keyBy("all", () => "all", text)
+        .count("n");
+      const options = { ...sim.clientOptions, applicationId: "app", stateDir: "/state" };
+      await using app = new Streams(topology, options);
+      await Promise.race([app.run(), sim.runFor(30_000)]);
+    };
+    const configs = { "min.insync.replicas": 1, "retention.ms": -1 };
+    await admin.createTopics([
+      { name: topic, partitions: 1 },
+      { name: internal.topic, assignment: [[1, 2]], configs },
+    ]);
+    await count();
+    await sim.stopBroker(1);
+    await count();
+    await sim.killBroker(2);
+    await sim.startBroker(1);
+    await sim.runFor(20_000);
+    await admin.electLeaders({ type: "unclean", partitions: [internal] });
+    await sim.runFor(5_000);
+    await expect(count()).rejects.toThrow(
+      /removed the records of app-all-repartition-0.*streams reset/,
+    );
+  }));

@@ -143,12 +143,20 @@ export function knownInputs({ entries }: History, offsets: readonly Committed[])
 export function checkTask(
   history: History,
   plan: Plan,
-  { stores }: Subtopology,
+  { sources, stores }: Subtopology,
   inputs: readonly Committed[],
 ): void {
   const { applicationId, ids } = history;
   const notes = inputs.flatMap((input) => storeNotesOf(history, input));
-  for (const input of inputs) checkNotRewound(history, plan, input);
+  for (const input of inputs) {
+    const { isMovedBack, offset, partition, topic } = input;
+    // Their sources are committed, so nothing writes those records again.
+    if (isMovedBack && sources.some((one) => one.topic === topic && one.isRepartition)) {
+      const message = `an unclean election or a recovery removed the records of ${topic}-${partition} from offset ${offset} on; ${startOver(applicationId)}`;
+      throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
+    }
+    checkNotRewound(history, plan, input);
+  }
   for (const { changelogTopic, name } of stores) {
     if (!ids.has(changelogTopic) && notes.some(({ end, store }) => store === name && end > 0)) {
       throw lostChangelog(

@@ -17,6 +17,7 @@ const SHIMS = new Map(
     "src/simulation/world/platform.ts": "platform.ts",
     "src/client/environment.ts": "client-defaults.ts",
     "src/adapters/system/system-diagnostics.ts": "client-defaults.ts",
+    "src/adapters/system/stream-caller.ts": "client-defaults.ts",
     "src/adapters/tls/client-tls.ts": "client-defaults.ts",
   }).map(([file, shim]) => [resolve(file), { path: resolve("playground/shims", shim) }]),
 );

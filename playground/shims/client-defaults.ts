@@ -9,6 +9,8 @@ export const systemDiagnostics: Diagnostics = {
   warn: console.warn,
 };
 
+export const isCalledByStream = (): boolean => false;
+
 function refuseTls(): never {
   throw new Error("the playground has no TLS");
 }

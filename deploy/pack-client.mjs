@@ -24,7 +24,7 @@ const WITH_FALLBACK = ["@node-rs/crc32"];
 
 /** The generated messages need only this part of protobufjs, whose whole package takes 4 MB. */
 const PROTOBUF = { specifier: "protobufjs/minimal.js", file: "dist/vendor/protobufjs.cjs" };
-/** These are two fifths of the generated code, and nothing reads them in the package. */
+/** Editors read these from the declaration files. */
 const DOC_COMMENT = /^ *\/\*\*[\s\S]*?\*\/\n/gm;
 
 const destination = resolve(process.argv[2] ?? ".");
@@ -70,8 +70,7 @@ function copyModule(file) {
   const vendored = `from "./${relative(dirname(file), PROTOBUF.file).replaceAll(sep, "/")}"`;
   const text = readFileSync(file, "utf8").replaceAll(`from "${PROTOBUF.specifier}"`, vendored);
   mkdirSync(join(root, dirname(file)), { recursive: true });
-  const isGenerated = file.startsWith(join("dist", "gen", sep));
-  writeFileSync(join(root, file), isGenerated ? text.replace(DOC_COMMENT, "") : text);
+  writeFileSync(join(root, file), text.replace(DOC_COMMENT, ""));
 }
 
 async function bundleProtobuf() {

@@ -361,9 +361,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       if (seen.has(key)) throw invalid("offsets", key, "each partition once");
       seen.add(key);
       const state = this.#driver.core.state(topic, partition);
-      // The leader epoch is unknown for an offset that has not been read.
-      const isRead = state?.position !== undefined && offset <= state.position;
-      const leaderEpoch = isRead ? state.consumedEpoch : NONE;
+      const leaderEpoch = state?.epochOfCommit(offset) ?? NONE;
       const topicId = state?.deliveredTopicId || (state?.topicId ?? "");
       return { state, commit: { topic, topicId, partition, offset, leaderEpoch, metadata } };
     });

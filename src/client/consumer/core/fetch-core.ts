@@ -592,7 +592,7 @@ export class FetchCore {
       else {
         this.#invalidate(state);
         // After a truncation, the records from the divergence on are new (KIP-320).
-        if (divergedAt !== undefined) state.startAt(divergedAt);
+        if (divergedAt !== undefined) state.truncateTo(divergedAt);
         // Any other start could pass unread records, also if the position is beyond the log's end.
         else state.start = "beginning";
       }

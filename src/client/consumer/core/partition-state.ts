@@ -76,6 +76,8 @@ export class PartitionState {
   resumeBytes: number | undefined;
   /** Leader epoch of the last delivered record, or of the commit that reading started from. */
   consumedEpoch: LeaderEpoch = NONE;
+  /** The furthest position that a truncation has taken back. Handlers may still hold the messages before it. */
+  #truncated: { readonly position: Offset; readonly epoch: LeaderEpoch } | undefined;
   /** The group's last known committed offset. */
   committed: Offset | undefined;
   /** Id of the topic that the offsets refer to; "" if not known yet. */
@@ -119,6 +121,19 @@ export class PartitionState {
       this.start = start;
       this.position = undefined;
     }
+  }
+
+  /** Goes back to where the log was truncated. */
+  truncateTo(offset: Offset): void {
+    const { consumedEpoch: epoch, position = offset } = this;
+    if (position > (this.#truncated?.position ?? offset)) this.#truncated = { position, epoch };
+    this.startAt(offset);
+  }
+
+  /** The epoch with which the next reader checks a committed offset. It is unknown if the offset was never read. */
+  epochOfCommit(offset: Offset): LeaderEpoch {
+    if (offset <= (this.position ?? -1)) return this.consumedEpoch;
+    return this.#truncated && offset <= this.#truncated.position ? this.#truncated.epoch : NONE;
   }
 
   /** Marks fetched batches and the pending lookup as stale, and moves the fetch offset back to the position. */

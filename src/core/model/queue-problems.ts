@@ -32,7 +32,7 @@ export const QUEUE_REASONS = {
   ),
   "lock-limit": stops("Raise share.partition.max.record.locks, or add partitions."),
   "open-transaction": stops(
-    "Commit or abort the transaction. The broker aborts it after its transaction.timeout.ms.",
+    "Commit or abort the transaction. If it outlasts its transaction.timeout.ms, see ottla transaction list --hanging.",
   ),
   "access-denied": stops("Grant the workers Read on the group and its topics."),
   throttled: stops("Raise the workers' consumer_byte_rate."),

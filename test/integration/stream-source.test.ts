@@ -1,6 +1,7 @@
 /** A Node stream reads ahead, so it may not be the reader of a consumer that commits by itself. */
 import { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { setImmediate } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
@@ -18,6 +19,15 @@ afterAll(() => cluster.stop());
 
 const stalled = () => new Writable({ objectMode: true, write: () => undefined });
 
+async function* passOn(source) {
+  for await (const item of source) yield item;
+}
+
+async function* passOnLater(source) {
+  await setImmediate();
+  yield* passOn(source);
+}
+
 async function member(groupId: string, more = {}) {
   const consumer = new Consumer({ ...cluster.clientOptions, groupId, ...more });
   await consumer.subscribe({ topics: ["t"] });
@@ -33,8 +43,11 @@ test("each kind of stream is refused, and nothing is committed", async () => {
   ];
   for (const source of sources) {
     await expect(pipeline(source(), stalled())).rejects.toMatchObject(REFUSED);
-    await expect(async () => Readable.from(source())).rejects.toMatchObject(REFUSED);
-    await expect(async () => ReadableStream.from(source())).rejects.toMatchObject(REFUSED);
+    await expect(Readable.from(source()).toArray()).rejects.toMatchObject(REFUSED);
+    await expect(Array.fromAsync(ReadableStream.from(source()))).rejects.toMatchObject(REFUSED);
+    await expect(pipeline(source(), passOn, passOn, stalled())).rejects.toMatchObject(REFUSED);
+    await expect(Readable.from(passOn(source())).toArray()).rejects.toMatchObject(REFUSED);
+    await expect(pipeline(passOnLater(source()), stalled())).rejects.toMatchObject(REFUSED);
   }
   await consumer.close();
   await using admin = new Admin(cluster.clientOptions);
@@ -52,4 +65,20 @@ test("a loop inside a stream's callback, and a stream without auto-commit, get m
   expect(await promise).toBe(0);
   await using manual = await member("manual", { enableAutoCommit: false });
   expect(await Readable.from(manual).take(2).toArray()).toHaveLength(2);
+});
+
+test("after a stream has read ahead, only offsets that are passed are committed", async () => {
+  await using consumer = await member("passed", { enableAutoCommit: false });
+  await Readable.from(consumer).take(5).toArray();
+  await expect(consumer.commit()).rejects.toMatchObject(REFUSED);
+  await consumer.commit([{ topic: "t", partition: 0, offset: 2 }]);
+  expect(await consumer.committed()).toMatchObject([{ offset: 2 }]);
+});
+
+test("a loop that is a pipeline's last stage gets every message", async () => {
+  await using consumer = await member("last-stage");
+  const last = await pipeline(consumer, passOn, async (source) => {
+    for await (const { offset } of source) if (offset === 29) return offset;
+  });
+  expect(last).toBe(29);
 });

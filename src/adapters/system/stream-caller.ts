@@ -1,10 +1,14 @@
 import * as util from "node:util";
 
+/** The functions with which Node's streams pull from an iterator. */
+const PUMP =
+  /^node:internal\/(streams\/from |streams\/pipeline pumpTo|webstreams\/readablestream )/;
+
 /**
- * Whether the function that calls this was itself called by Node's streams, as by `Readable.from` or
- * `pipeline`. Other runtimes cannot tell.
+ * Whether the nearest caller inside Node is a stream that pulls, as `Readable.from` and `pipeline` do,
+ * directly or through generators. Other runtimes cannot tell.
  */
 export function isCalledByStream(): boolean {
-  const [, , caller] = util.getCallSites?.(3) ?? [];
-  return /^node:internal\/(web)?streams\//.test(caller?.scriptName ?? "");
+  const caller = util.getCallSites?.(16).find(({ scriptName }) => scriptName.startsWith("node:"));
+  return caller !== undefined && PUMP.test(`${caller.scriptName} ${caller.functionName}`);
 }

@@ -3,7 +3,6 @@
  * delivery.
  */
 
-import { isCalledByStream } from "../../adapters/system/stream-caller.ts";
 import type { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
 import { checkString, invalidArgument } from "../arguments.ts";
@@ -38,7 +37,7 @@ import { ConsumerDriver } from "./driver.ts";
 import { GroupDriver } from "./group/driver.ts";
 import { forgetTopicIds, noteTopicIds } from "./group/metadata.ts";
 import type { RebalanceCallbacks } from "./group/rebalance-steps.ts";
-import { Iterators, readAheadError } from "./iterators.ts";
+import { Iterators } from "./iterators.ts";
 import { type MessageBatch, MessageReader } from "./message-reader.ts";
 import {
   type AsyncConsumerOptions,
@@ -401,7 +400,6 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<Message<Key, Value>> {
-    if (this.#iterators.isAutoCommitting && isCalledByStream()) throw readAheadError();
     return this.messages();
   }
 

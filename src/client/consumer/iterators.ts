@@ -4,7 +4,6 @@
  */
 
 import { isCalledByStream } from "../../adapters/system/stream-caller.ts";
-import { OttlaError } from "../../core/model/errors.ts";
 import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
@@ -20,7 +19,7 @@ import type { ConsumerDriver } from "./driver.ts";
 import { Failures } from "./failures.ts";
 import type { GroupDriver } from "./group/driver.ts";
 import type { MessageBatch, MessageReader } from "./message-reader.ts";
-import type { RequestedCommits } from "./requested-commits.ts";
+import { type RequestedCommits, readAheadError } from "./requested-commits.ts";
 import type { SlowHandlers } from "./slow-handlers.ts";
 import type { MessagesOptions } from "./types.ts";
 
@@ -71,15 +70,6 @@ interface Iteration<Taken> {
   readonly isOver: () => boolean;
 }
 
-/** A stream asks for the next message while earlier ones are in its buffers, and those would be committed. */
-export function readAheadError(): OttlaError {
-  return new OttlaError(
-    "INVALID_ARGUMENT",
-    "a stream reads ahead, so this consumer would commit messages that are not processed yet; use run() or a for await loop that waits for each write, or set enableAutoCommit to false and commit offsets from the stream's last stage",
-    { field: "enableAutoCommit" },
-  );
-}
-
 export class Iterators<Key, Value> {
   readonly #parts: IteratorParts<Key, Value>;
   /** The number of concurrent runs in progress. */
@@ -124,17 +114,27 @@ export class Iterators<Key, Value> {
     >;
   }
 
-  get isAutoCommitting(): boolean {
-    return this.#parts.group?.offsets.isAutoCommitting === true;
-  }
-
-  #forLoops<Iterator extends AsyncIterableIterator<unknown>>(iterator: Iterator): Iterator {
-    iterator[Symbol.asyncIterator] = () => {
-      if (!(this.isAutoCommitting && isCalledByStream())) return iterator;
-      void iterator.return?.();
-      throw readAheadError();
+  /**
+   * Notices a stream at the first two requests. The second is the first to mark a message as
+   * processed, and comes from the stream even if a generator has waited before its loop.
+   */
+  #forLoops(items: AsyncIterableIterator<Item<Key, Value>>): typeof items {
+    const { commits, group } = this.#parts;
+    if (commits === undefined) return items;
+    const { next } = items;
+    let unchecked = 2;
+    items.next = () => {
+      if (unchecked === 0) return next();
+      unchecked--;
+      if (!isCalledByStream()) return next();
+      if (!group?.offsets.isAutoCommitting) {
+        commits.onReadAhead();
+        return next();
+      }
+      void items.return?.();
+      return Promise.reject(readAheadError());
     };
-    return iterator;
+    return items;
   }
 
   /** Iterates over the shared cursor. Undecodable records go to `onError`, or are thrown. */

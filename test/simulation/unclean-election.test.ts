@@ -169,43 +169,47 @@ test("a streams application stops if its repartition topic has lost records", ()
     );
   }));
 
-test("a handler that commits a lost record's offset makes the next consumer skip nothing", () =>
-  simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
-    const admin = new Admin(sim.clientOptions);
-    const write = async (...values: string[]) => {
-      await using producer = new Producer(sim.clientOptions);
-      for (const value of values) await producer.send({ ...place, value });
-    };
-    const member = async () => {
-      const consumer = new Consumer({
-        ...sim.clientOptions,
-        groupId: "g",
-        enableAutoCommit: false,
-      });
-      await consumer.subscribe({ topics: [topic] });
-      return consumer;
-    };
-    const configs = { "min.insync.replicas": 1 };
-    await admin.createTopics([{ name: topic, assignment: [[1, 2]], configs }]);
-    await write("kept");
-    await sim.stopBroker(1);
-    await write("lost", "lost");
-    const first = await member();
-    const messages = first.messages();
-    for (let i = 0; i < 3; i++) await messages.next();
-    await sim.killBroker(2);
-    await sim.startBroker(1);
-    await sim.runFor(20_000);
-    await admin.electLeaders({ type: "unclean", partitions: [place] });
-    await write("a", "b", "c");
-    await sim.runFor(10_000);
-    await first.commit([{ ...place, offset: 3 }]);
-    await messages.return();
-    await first.close();
+test.each([0, 3])(
+  "a commit of a lost record's offset skips nothing, with %i new ones read ahead",
+  (ahead) =>
+    simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+      const admin = new Admin(sim.clientOptions);
+      const write = async (...values: string[]) => {
+        await using producer = new Producer(sim.clientOptions);
+        for (const value of values) await producer.send({ ...place, value });
+      };
+      const member = async () => {
+        const consumer = new Consumer({
+          ...sim.clientOptions,
+          groupId: "g",
+          enableAutoCommit: false,
+        });
+        await consumer.subscribe({ topics: [topic] });
+        return consumer;
+      };
+      const configs = { "min.insync.replicas": 1 };
+      await admin.createTopics([{ name: topic, assignment: [[1, 2]], configs }]);
+      await write("kept");
+      await sim.stopBroker(1);
+      await write("lost", "lost");
+      const first = await member();
+      const messages = first.messages();
+      for (let i = 0; i < 3; i++) await messages.next();
+      await sim.killBroker(2);
+      await sim.startBroker(1);
+      await sim.runFor(20_000);
+      await admin.electLeaders({ type: "unclean", partitions: [place] });
+      await write("a", "b", "c");
+      await sim.runFor(10_000);
+      for (let i = 0; i < ahead; i++) await messages.next();
+      await first.commit([{ ...place, offset: 3 }]);
+      await messages.return();
+      await first.close();
 
-    const got: string[] = [];
-    await using next = await member();
-    void next.run({ eachMessage: ({ value }) => void got.push(String(value)) });
-    await sim.runFor(20_000);
-    expect(got).toEqual(["a", "b", "c"]);
-  }));
+      const got: string[] = [];
+      await using next = await member();
+      void next.run({ eachMessage: ({ value }) => void got.push(String(value)) });
+      await sim.runFor(20_000);
+      expect(got).toEqual(["a", "b", "c"]);
+    }),
+);

@@ -111,6 +111,7 @@ export class PartitionState {
   /** Moves to a new start position. Anything but an offset needs a lookup first. */
   startAt(start: StartOffset): void {
     this.seeks++;
+    this.#truncated = undefined;
     this.consumedEpoch = NONE;
     this.fetchedEpoch = NONE;
     if (typeof start === "number") {
@@ -126,14 +127,18 @@ export class PartitionState {
   /** Goes back to where the log was truncated. */
   truncateTo(offset: Offset): void {
     const { consumedEpoch: epoch, position = offset } = this;
-    if (position > (this.#truncated?.position ?? offset)) this.#truncated = { position, epoch };
+    const earlier = this.#truncated;
     this.startAt(offset);
+    this.#truncated = earlier && earlier.position >= position ? earlier : { position, epoch };
   }
 
-  /** The epoch with which the next reader checks a committed offset. It is unknown if the offset was never read. */
+  /**
+   * The epoch with which the next reader checks a committed offset. An offset that was used twice gets
+   * the older one, so that the reader goes back. The epoch is unknown if the offset was never read.
+   */
   epochOfCommit(offset: Offset): LeaderEpoch {
-    if (offset <= (this.position ?? -1)) return this.consumedEpoch;
-    return this.#truncated && offset <= this.#truncated.position ? this.#truncated.epoch : NONE;
+    if (this.#truncated && offset <= this.#truncated.position) return this.#truncated.epoch;
+    return offset <= (this.position ?? -1) ? this.consumedEpoch : NONE;
   }
 
   /** Marks fetched batches and the pending lookup as stale, and moves the fetch offset back to the position. */

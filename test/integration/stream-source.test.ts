@@ -13,7 +13,7 @@ beforeAll(async () => {
   const properties = { "group.initial.rebalance.delay.ms": 0 };
   cluster = await startCluster({ brokers: 1, properties, topics: [{ name: "t", partitions: 1 }] });
   await using producer = new Producer(cluster.clientOptions);
-  await producer.sendBatch("t", Array(30).fill({ value: "v" }));
+  await producer.sendBatch("t", Array(200).fill({ value: "v" }));
 });
 afterAll(() => cluster.stop());
 
@@ -81,4 +81,26 @@ test("a loop that is a pipeline's last stage gets every message", async () => {
     for await (const { offset } of source) if (offset === 29) return offset;
   });
   expect(last).toBe(29);
+});
+
+test.each([
+  ["direct", (source, sink) => pipeline(source, sink)],
+  ["generator", (source, sink) => pipeline(source, passOn, sink)],
+  ["from", (source, sink) => pipeline(Readable.from(passOn(source)), sink)],
+  ["web", (source, sink) => pipeline(ReadableStream.from(source), sink)],
+])("a pipeline that is run again gets what the failed one had buffered: %s", async (name, run) => {
+  await using consumer = await member(name, { enableAutoCommit: false });
+  const stored = new Set<number>();
+  const sinkUntil = (last: number) =>
+    new Writable({
+      objectMode: true,
+      async write({ offset }, _encoding, done) {
+        await setImmediate();
+        if (offset === last) return done(new Error("the database is down"));
+        stored.add(offset);
+        done();
+      },
+    });
+  for (const last of [3, 29]) await expect(run(consumer, sinkUntil(last))).rejects.toThrow("down");
+  expect(stored.size).toBe(29);
 });

@@ -118,7 +118,7 @@ export class Iterators<Key, Value> {
    * Notices a stream at the first two requests. The second is the first to mark a message as
    * processed, and comes from the stream even if a generator has waited before its loop.
    */
-  #forLoops(items: AsyncIterableIterator<Item<Key, Value>>): typeof items {
+  #forLoops(items: Items<Key, Value>): Items<Key, Value> {
     const { commits, group } = this.#parts;
     if (commits === undefined) return items;
     const { next } = items;
@@ -129,9 +129,11 @@ export class Iterators<Key, Value> {
       if (!isCalledByStream()) return next();
       if (!group?.offsets.isAutoCommitting) {
         commits.onReadAhead();
+        // However the stream ends, what it had buffered is delivered again.
+        items.return = () => items.throw().catch(() => ({ done: true, value: undefined }));
         return next();
       }
-      void items.return?.();
+      void items.return();
       return Promise.reject(readAheadError());
     };
     return items;
@@ -141,7 +143,7 @@ export class Iterators<Key, Value> {
   #shared(
     limits: BatchLimits | undefined,
     { onError, signal }: MessagesOptions,
-  ): AsyncIterableIterator<Item<Key, Value>> {
+  ): Items<Key, Value> {
     const common = { cursor: undefined, limits, recent: new RecentDeliveries() };
     if (onError === undefined) return this.open({ ...common, signal, yieldsErrors: false }).items;
     const failures = new Failures(this.#parts, onError, signal);

@@ -73,7 +73,7 @@ export class LetterLogs {
   /** Letters are written in batches of their own. A tiered log is downloaded only if it has no local record. */
   async #continue(replica: ReadableReplica, search: Search): Promise<void> {
     const { highWatermark, log, name, whole } = replica;
-    const isLocal = log.logStartOffset < highWatermark;
+    const isLocal = log.logStartOffset < highWatermark || !whole.isRemote(search.start);
     const part = isLocal ? log : await whole.download(search.start);
     let from = isLocal ? Math.max(search.end, log.logStartOffset) : search.start;
     while (from < highWatermark && !isOver(search)) {

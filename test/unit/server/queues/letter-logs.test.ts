@@ -1,6 +1,6 @@
 /** The search for dead letters asks the object store only for records that are there. */
 import { expect, test } from "vitest";
-import { LetterLogs } from "../../../src/server/queues/monitor/letter-logs.ts";
+import { LetterLogs } from "../../../../src/server/queues/monitor/letter-logs.ts";
 
 test.each([
   { start: 88, downloads: [] },

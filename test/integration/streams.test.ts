@@ -218,7 +218,10 @@ it("stops at an undecodable record, or sends it to the dead-letter topic and cou
     records.map(([value, at]) => ({ key: "a", value, timestamp: nowMs + at })),
   );
   const topology = new Topology();
-  const counts = topology.stream(numbers("in-bad")).window({ sizeMs: 1_000 }).count("counts");
+  const counts = topology
+    .stream(numbers("in-bad"))
+    .window({ sizeMs: 1_000, graceMs: 0 })
+    .count("counts");
   const strict = await start(topology, "app-bad", "bad");
   expect(String(await strict.ended)).toContain("offset 1 of in-bad-");
   expect(strict.app.status().state).toBe("stopped");

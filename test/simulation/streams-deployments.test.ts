@@ -107,7 +107,7 @@ test.each(Object.entries(HOLDING))(
               if (isBroken) throw new Error("a bug");
               return value;
             })
-            .window({ sizeMs: 2_000 })
+            .window({ sizeMs: 2_000, graceMs: 0 })
             .count("later")
             .final()
             .map(({ value }) => value),
@@ -221,7 +221,7 @@ test("held records reach their window in time after its loop is gone", () =>
       writing((input) => {
         const moved = input.keyBy("moved", () => "b", NUMBERS);
         return (isLoop ? input.merge(moved) : input)
-          .window({ sizeMs: 10 })
+          .window({ sizeMs: 10, graceMs: 0 })
           .aggregate("n", { initial: () => 0, add: isLoop ? fail : pair, value: NUMBERS.value })
           .final()
           .map(({ value }) => value);

@@ -40,7 +40,8 @@ function add(sum: number, value: number): number {
 
 const REJECTING = {
   failed: (input: Numbers, name: string): unknown => input.aggregate(name, { ...SUM, add }),
-  late: (input: Numbers, name: string): unknown => input.window({ sizeMs: 10 }).count(name),
+  late: (input: Numbers, name: string): unknown =>
+    input.window({ sizeMs: 10, graceMs: 0 }).count(name),
 };
 
 test.each(Object.entries(REJECTING))("a %s record is copied once", (_, reject) =>
@@ -112,7 +113,7 @@ test("a window's held result counts as lag", () =>
   play(
     (input, moved) =>
       input
-        .window({ sizeMs: 10 })
+        .window({ sizeMs: 10, graceMs: 0 })
         .count("n")
         .final()
         .map(({ value }) => value)
@@ -134,12 +135,15 @@ test.each(["direct", "moved", "both"] as const)(
   (path) =>
     play(
       (input) => {
-        const first = input.window({ sizeMs: 10, closeAfterIdleMs: 3_000 }).count("first").final();
+        const first = input
+          .window({ sizeMs: 10, graceMs: 0, closeAfterIdleMs: 3_000 })
+          .count("first")
+          .final();
         const ones = first.map(({ value }) => value);
         const moved = ones.keyBy("again", () => "a", NUMBERS);
         const paths = { direct: ones, moved, both: path === "both" ? ones.merge(moved) : ones };
         paths[path]
-          .window({ sizeMs: 1_500, closeAfterIdleMs: 1_000 })
+          .window({ sizeMs: 1_500, graceMs: 0, closeAfterIdleMs: 1_000 })
           .count("second")
           .final()
           .map(({ value }) => value)

@@ -13,7 +13,7 @@ function rating(otherJoin: string): Topology {
   const topology = new Topology();
   const rates = topology.table(numbers("rates"));
   const input = topology.stream(numbers("in"));
-  const finals = input.window({ sizeMs: 1_000 }).count("n").final();
+  const finals = input.window({ sizeMs: 1_000, graceMs: 0 }).count("n").final();
   if (otherJoin === "records") input.join(rates, (_, rate) => rate).to(numbers("other"));
   if (otherJoin === "windows") finals.join(rates, (_, rate) => rate).to(numbers("other"));
   finals.join(rates, (_, rate) => rate).to(numbers("out"));

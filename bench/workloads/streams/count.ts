@@ -18,7 +18,7 @@ const counts =
   mode === "totals"
     ? input.count("counts").toStream().map(String)
     : input
-        .window({ sizeMs: 60_000 })
+        .window({ sizeMs: 60_000, graceMs: 0 })
         .count("counts")
         .toStream()
         .map(({ value }) => String(value));

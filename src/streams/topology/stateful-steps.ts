@@ -1,6 +1,6 @@
 /** Defines the steps that have a store, from the options that the application gave. */
 import { checkArray, invalidArgument, isObject } from "../../client/arguments.ts";
-import { optional } from "../../client/shapes.ts";
+import { optional, type Shape } from "../../client/shapes.ts";
 import { type Codec, codecs } from "../codecs.ts";
 import { Process, type ProcessResult } from "../core/operators/process.ts";
 import { findSessions, SessionAggregate } from "../core/operators/sessions.ts";
@@ -90,7 +90,14 @@ export function windowedSteps(options: unknown): AggregateDefiner {
   return isObject(options) && "gapMs" in options ? sessionSteps(options) : timeWindowSteps(options);
 }
 
-const WINDOW_FIELDS = { graceMs: optional(duration), closeAfterIdleMs: optional(positiveDuration) };
+/** No default is safe: with 0, ordinary records are late, and with more, every result waits. */
+const grace: Shape<number> = (value, field) => {
+  if (value !== undefined) return duration(value, field);
+  const allowed = "how many ms a record may arrive after its window's end, such as 5000";
+  throw invalidArgument(field, value, allowed);
+};
+
+const WINDOW_FIELDS = { graceMs: grace, closeAfterIdleMs: optional(positiveDuration) };
 
 const timeWindowOptions = exactly<TimeWindowOptions>("the window", {
   sizeMs: positiveDuration,
@@ -101,7 +108,7 @@ const timeWindowOptions = exactly<TimeWindowOptions>("the window", {
 
 function timeWindowSteps(given: unknown): AggregateDefiner {
   const parsed = timeWindowOptions(given);
-  const { sizeMs, advanceMs = sizeMs, graceMs = 0, keepClosedMs = 0, closeAfterIdleMs } = parsed;
+  const { sizeMs, advanceMs = sizeMs, graceMs, keepClosedMs = 0, closeAfterIdleMs } = parsed;
   const leastMs = Math.ceil(sizeMs / MAX_WINDOWS_PER_RECORD);
   if (advanceMs < leastMs || advanceMs > sizeMs) {
     throw invalidArgument("advanceMs", advanceMs, `${leastMs} to ${sizeMs} for this sizeMs`);
@@ -140,7 +147,7 @@ const sessionOptions = exactly<SessionWindowOptions>("the session window", {
 });
 
 function sessionSteps(given: unknown): AggregateDefiner {
-  const { gapMs, graceMs = 0, closeAfterIdleMs } = sessionOptions(given);
+  const { gapMs, graceMs, closeAfterIdleMs } = sessionOptions(given);
   return (name, options) => {
     const { initial, add, merge, value } = aggregateOptions(options);
     if (merge === undefined)

@@ -158,8 +158,8 @@ export interface SessionAggregateOptions<Key, Value, Result>
 }
 
 interface WindowOptions {
-  /** How long a window accepts out-of-order records after its end. Default 0. */
-  readonly graceMs?: number | undefined;
+  /** How long a window accepts out-of-order records after its end. */
+  readonly graceMs: number;
   /** After this long without input, event time follows the clock. Results then depend on the clock. */
   readonly closeAfterIdleMs?: number | undefined;
 }

@@ -160,10 +160,10 @@ function topologyOf(
   output("table", events.leftJoin(prices, pair));
   output("table-join", events.leftJoin(priced, pair));
   output("global-table", events.leftJoin(topology.globalTable(topic("labels", text)), pair));
-  output("tumbling", events.window({ sizeMs: 100 }).count("tumbling").final());
+  output("tumbling", events.window({ sizeMs: 100, graceMs: 0 }).count("tumbling").final());
   const hopping = events.window({ sizeMs: 200, advanceMs: 100, graceMs: 1_000 });
   output("hopping", hopping.aggregate("hopping", list).toStream());
-  const sessions = events.window({ gapMs: 50 });
+  const sessions = events.window({ gapMs: 50, graceMs: 0 });
   output("sessions", sessions.aggregate("sessions", { merge: pair, ...list }).final());
   const rights = events.filter((value) => value.startsWith("right"));
   const lefts = events.filter((value) => !value.startsWith("right"));

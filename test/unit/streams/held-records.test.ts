@@ -99,8 +99,8 @@ it.each([
 
 it.each(
   Object.entries({
-    window: (stream) => stream.window({ sizeMs: 10 }).count("first").final(),
-    session: (stream) => stream.window({ gapMs: 10 }).count("first").final(),
+    window: (stream) => stream.window({ sizeMs: 10, graceMs: 0 }).count("first").final(),
+    session: (stream) => stream.window({ gapMs: 10, graceMs: 0 }).count("first").final(),
     leftJoin: (stream) =>
       stream.leftJoin(
         stream.filter(() => false),
@@ -116,7 +116,7 @@ it.each(
     if (isShared) delayed.to(topic("other", NUMBERS));
     delayed
       .keyBy("moved", () => "b", NUMBERS)
-      .window({ sizeMs: 1_000, closeAfterIdleMs: 5_000 })
+      .window({ sizeMs: 1_000, graceMs: 0, closeAfterIdleMs: 5_000 })
       .count("second")
       .final()
       .to(out);
@@ -145,7 +145,7 @@ it.each([false, true])(
     const topology = new Topology();
     const [stream, out] = [topology.stream(input), topic("out", NUMBERS)];
     const counts = (from, sizeMs) =>
-      from.window({ sizeMs, closeAfterIdleMs: 5_000 }).count(`per-${sizeMs}`).final();
+      from.window({ sizeMs, graceMs: 0, closeAfterIdleMs: 5_000 }).count(`per-${sizeMs}`).final();
     const short = counts(stream, 10);
     const moved = stream.filter(() => false).keyBy("moved", () => "a", NUMBERS);
     const both = isHeld ? short.merge(moved) : short;

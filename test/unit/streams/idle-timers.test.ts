@@ -10,7 +10,8 @@ const PATHS = {
   "after a keyBy": (stream) => stream.keyBy("k", () => "b", NUMBERS),
   "around a keyBy": (stream) =>
     stream.merge(stream.filter(() => false).keyBy("k", () => "b", NUMBERS)),
-  "after another window": (stream) => stream.window({ sizeMs: 100 }).count("first").final(),
+  "after another window": (stream) =>
+    stream.window({ sizeMs: 100, graceMs: 0 }).count("first").final(),
 };
 
 describe.each(Object.entries(PATHS))("timers that reach the window %s", (_, path) => {
@@ -26,9 +27,13 @@ describe.each(Object.entries(PATHS))("timers that reach the window %s", (_, path
       onRecord: (_value, { timestamp }) => ({ timerMs: timestamp + afterMs }),
       onTimer: ({ timestamp }) => ({ emit: [1], timerMs: periodMs && timestamp + periodMs }),
     });
-    path(fired).window({ sizeMs: 5_000, closeAfterIdleMs: 1_000 }).count("n").final().to(out);
+    path(fired)
+      .window({ sizeMs: 5_000, graceMs: 0, closeAfterIdleMs: 1_000 })
+      .count("n")
+      .final()
+      .to(out);
     // A longer window beside the timers must not make theirs wait.
-    stream.window({ sizeMs: 3_600_000, closeAfterIdleMs: 1_000 }).count("hourly");
+    stream.window({ sizeMs: 3_600_000, graceMs: 0, closeAfterIdleMs: 1_000 }).count("hourly");
     const driver = new TestDriver(topology, { partitions: 2 });
     const send = (timestamp) => driver.send(input, { key: "a", value: 1, timestamp });
     const read = async () => (await driver.read(out)).map(({ value }) => value.value);
@@ -53,7 +58,7 @@ it.each([
       onRecord: (_value, { timestamp }) => ({ emit: [1], timerMs: timestamp + 2_500 }),
       onTimer: () => ({ emit: [1] }),
     })
-    .window({ ...window, closeAfterIdleMs: 1_000 })
+    .window({ graceMs: 0, ...window, closeAfterIdleMs: 1_000 })
     .count("n")
     .final()
     .to(out);
@@ -77,7 +82,11 @@ it.each(Object.entries(PATHS))(
     });
     const results = path(fired);
     for (const sizeMs of [3_600_000, 5_000])
-      results.window({ sizeMs, closeAfterIdleMs: 1_000 }).count(`n${sizeMs}`).final().to(out);
+      results
+        .window({ sizeMs, graceMs: 0, closeAfterIdleMs: 1_000 })
+        .count(`n${sizeMs}`)
+        .final()
+        .to(out);
     const driver = new TestDriver(topology);
     await driver.send(input, { key: "a", value: 1, timestamp: 0 });
     for (let second = 0; second < 12; second++) await driver.idle(1_000);

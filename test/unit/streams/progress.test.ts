@@ -113,8 +113,10 @@ const CODECS: Record<string, Codec<number>> = {
 const latest = (value) => ({ initial: () => 0, add: (_, each) => each, merge: Math.max, value });
 const STORES = {
   aggregate: (value) => (input) => input.aggregate("s", latest(value)),
-  window: (value) => (input) => input.window({ sizeMs: 10 }).aggregate("s", latest(value)),
-  session: (value) => (input) => input.window({ gapMs: 10 }).aggregate("s", latest(value)),
+  window: (value) => (input) =>
+    input.window({ sizeMs: 10, graceMs: 0 }).aggregate("s", latest(value)),
+  session: (value) => (input) =>
+    input.window({ gapMs: 10, graceMs: 0 }).aggregate("s", latest(value)),
   process: (value) => (input) =>
     input.process("s", { state: value, onRecord: (state) => ({ state }) }),
   join: (value) => (input) =>

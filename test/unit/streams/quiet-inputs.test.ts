@@ -16,12 +16,12 @@ const JOIN = { name: "s", withinMs: 999, graceMs: 0, left: NUMBERS.value, right:
 const STEPS = {
   window: (stream, more) =>
     stream
-      .window({ sizeMs: 1_000, ...more })
+      .window({ sizeMs: 1_000, graceMs: 0, ...more })
       .count("s")
       .final(),
   session: (stream, more) =>
     stream
-      .window({ gapMs: 999, ...more })
+      .window({ gapMs: 999, graceMs: 0, ...more })
       .count("s")
       .final(),
   leftJoin: (stream, more, topology) =>
@@ -100,11 +100,11 @@ it("a periodic timer's results do not count as input for the windows after it", 
   const onTimer = ({ timestamp }) => ({ emit: [1], timerMs: timestamp + 1_000 });
   const { driver, send } = start((stream) =>
     STEPS.timer(stream, { onTimer, closeAfterIdleMs })
-      .window({ sizeMs: 100, closeAfterIdleMs })
+      .window({ sizeMs: 100, graceMs: 0, closeAfterIdleMs })
       .count("short")
       .final()
       .keyBy("k", () => "all", NUMBERS)
-      .window({ sizeMs: 5_000, closeAfterIdleMs })
+      .window({ sizeMs: 5_000, graceMs: 0, closeAfterIdleMs })
       .count("long")
       .final(),
   );

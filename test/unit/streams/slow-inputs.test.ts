@@ -50,7 +50,7 @@ describe("a join of streams", () => {
     const build = (stream, topology) =>
       stream
         .leftJoin(topology.stream(right), pair, JOIN)
-        .window({ sizeMs: 1 })
+        .window({ sizeMs: 1, graceMs: 0 })
         .count("n")
         .final()
         .map(({ startMs }) => `${startMs}`);
@@ -102,7 +102,7 @@ it.each([
   async (script, results, count) => {
     const build = (stream, topology) =>
       stream
-        .window({ sizeMs: 10 })
+        .window({ sizeMs: 10, graceMs: 0 })
         .count("n")
         .final()
         .leftJoin(topology.table(right), ({ value }, row) => pair(value, row));
@@ -118,7 +118,7 @@ it.each([
   const build = (stream, topology) =>
     stream
       .merge(topology.stream(right))
-      .window({ gapMs: 10 })
+      .window({ gapMs: 10, graceMs: 0 })
       .count("n")
       .final()
       .map(({ value }) => `${value}`);
@@ -141,7 +141,7 @@ it.each([
 
 it("the warning of a late record names the record from the future that caused it", async () => {
   const topology = new Topology();
-  topology.stream(left).window({ sizeMs: 10 }).count("n");
+  topology.stream(left).window({ sizeMs: 10, graceMs: 0 }).count("n");
   const task = new StreamTask(topology, { clock: { wallMs: () => 100 } });
   task.add(
     "l",

@@ -8,7 +8,7 @@ const [input, rows, out] = ["in", "rows", "out"].map((name) => topic(name, NUMBE
 const at = (hour) => ({ key: "a", value: hour, timestamp: hour * HOUR_MS });
 const finals = (stream) =>
   stream
-    .window({ sizeMs: 2 * HOUR_MS })
+    .window({ sizeMs: 2 * HOUR_MS, graceMs: 0 })
     .count("n")
     .final();
 

@@ -36,8 +36,8 @@ describe("state", () => {
   const join = { name: "s", withinMs: 10, graceMs: 0, left: value, right: value };
 
   it.each<[string, Build]>([
-    ["windows", (input) => input.window({ sizeMs: 10 }).count("s").final()],
-    ["sessions", (input) => input.window({ gapMs: 10 }).count("s").final()],
+    ["windows", (input) => input.window({ sizeMs: 10, graceMs: 0 }).count("s").final()],
+    ["sessions", (input) => input.window({ gapMs: 10, graceMs: 0 }).count("s").final()],
     [
       "unmatched records",
       (input) =>
@@ -107,7 +107,7 @@ describe("state", () => {
 
   it("writes each changed row once, in the stored format", async () => {
     const task = new StreamTask(
-      pipeline((input) => input.window({ sizeMs: 256 }).count("s").toStream()),
+      pipeline((input) => input.window({ sizeMs: 256, graceMs: 0 }).count("s").toStream()),
     );
     await task.drain();
     task.add("in", [record("a", "1", 257), record("a", "1", 258)]);
@@ -122,7 +122,7 @@ describe("state", () => {
 
   it("refuses a store that was written with other windows", async () => {
     const sized = (sizeMs: number) =>
-      pipeline((input) => input.window({ sizeMs }).count("s").final());
+      pipeline((input) => input.window({ sizeMs, graceMs: 0 }).count("s").final());
     const task = new StreamTask(sized(10));
     task.add("in", [record("a")]);
     await task.drain();
@@ -157,7 +157,8 @@ describe("failures", () => {
     expect([outputs.map(({ value }) => value), processed]).toEqual([["0.25"], 5]);
   });
 
-  const finals = (input: Parameters<Build>[0]) => input.window({ sizeMs: 1 }).count("s").final();
+  const finals = (input: Parameters<Build>[0]) =>
+    input.window({ sizeMs: 1, graceMs: 0 }).count("s").final();
   const outage = fails(new OttlaError("SCHEMA_REGISTRY_UNAVAILABLE", "outage"));
   const json = codecs.json();
 
@@ -212,9 +213,9 @@ describe("failures", () => {
         pipeline((input) => {
           const rule = { initial: () => 0, add: (_: unknown, each: unknown) => each, value };
           return window.gapMs === undefined
-            ? input.window({ sizeMs: 1 }).aggregate("s", rule).final()
+            ? input.window({ sizeMs: 1, graceMs: 0 }).aggregate("s", rule).final()
             : input
-                .window({ gapMs: 1 })
+                .window({ gapMs: 1, graceMs: 0 })
                 .aggregate("s", { ...rule, merge: rule.add })
                 .final();
         });

@@ -18,7 +18,7 @@ describe("event time", () => {
   it("is separate for streams that only share an output", async () => {
     const topology = new Topology();
     const [left, right] = [one, two].map((each) =>
-      topology.stream(each).window({ sizeMs: 10 }).count(each.name).final(),
+      topology.stream(each).window({ sizeMs: 10, graceMs: 0 }).count(each.name).final(),
     );
     left!
       .merge(right!)
@@ -132,7 +132,7 @@ describe("event time", () => {
     const topology = new Topology();
     topology
       .stream(one)
-      .window({ sizeMs: 10 })
+      .window({ sizeMs: 10, graceMs: 0 })
       .count("n")
       .final()
       .join(topology.table(two), (_, row) => row)
@@ -159,7 +159,7 @@ describe("event time", () => {
     topology
       .stream(one)
       .leftJoin(topology.table(two), () => 1)
-      .window({ sizeMs: 10, closeAfterIdleMs: 100 })
+      .window({ sizeMs: 10, graceMs: 0, closeAfterIdleMs: 100 })
       .count("n")
       .final()
       .map(({ value }) => value)

@@ -25,7 +25,7 @@ beforeEach(() => {
 describe("queries", () => {
   it("read tables, windows that are open or kept, and open sessions", async () => {
     const total = stream.count("total");
-    const windows = stream.window({ sizeMs: 10, keepClosedMs: 10 }).count("windows");
+    const windows = stream.window({ sizeMs: 10, graceMs: 0, keepClosedMs: 10 }).count("windows");
     const sessions = stream.window({ gapMs: 2, graceMs: 15 }).count("sessions");
     const driver = new TestDriver(topology);
     await driver.send(input, at(1, 11, 12, 25));
@@ -56,7 +56,7 @@ describe("time", () => {
     "closes a quiet partition's window of %o",
     async (size) => {
       stream
-        .window({ closeAfterIdleMs: 200, ...size } as never)
+        .window({ graceMs: 0, closeAfterIdleMs: 200, ...size } as never)
         .count("s")
         .final()
         .to(output);
@@ -128,7 +128,7 @@ describe("values", () => {
     );
     stream
       .keyBy("by", (value) => value, { key: slow, value: slow })
-      .window({ sizeMs: 10 })
+      .window({ sizeMs: 10, graceMs: 0 })
       .aggregate("s", { initial: () => "", add: (sum, value) => sum + value, value: slow })
       .final()
       .to(output);
@@ -166,7 +166,10 @@ it.each<[string, () => unknown]>([
   ],
   ["sizeMs is 0", () => stream.window({ sizeMs: 0 })],
   ['the window is "grace"', () => stream.window({ sizeMs: 1, grace: 1 } as never)],
-  ["advanceMs is 1; expected 60 to 60000", () => stream.window({ sizeMs: 60_000, advanceMs: 1 })],
+  [
+    "advanceMs is 1; expected 60 to 60000",
+    () => stream.window({ sizeMs: 60_000, graceMs: 0, advanceMs: 1 }),
+  ],
   ["only mapAsync", () => stream.map(async () => 1)],
   ["different topologies", () => stream.merge(new Topology().stream(other))],
   ["different topologies", () => stream.join(new Topology().globalTable(other), String)],

@@ -24,7 +24,7 @@ const keyed = orders
   .keyBy("by-customer", (each) => each.customerId, { key: codecs.string, value: order });
 const totals = keyed
   .join(rates, (each, rate) => each.total * rate)
-  .window({ sizeMs: 1 })
+  .window({ sizeMs: 1, graceMs: 0 })
   .aggregate("totals", { initial: () => 0, add: (sum, total) => sum + total, value: number });
 totals
   .final()
@@ -74,7 +74,9 @@ keyed.leftJoin(rates, (_, rate) => rate + 1);
 // @ts-expect-error The key does not fit its codec.
 orders.keyBy("k", (each) => each.total, { key: codecs.string, value: order });
 // @ts-expect-error Sessions need `merge`.
-keyed.window({ gapMs: 1 }).aggregate("s", { initial: () => 0, add: (sum) => sum, value: number });
+keyed
+  .window({ gapMs: 1, graceMs: 0 })
+  .aggregate("s", { initial: () => 0, add: (sum) => sum, value: number });
 // @ts-expect-error The key is a string.
 await driver.query(rates).get(1);
 // @ts-expect-error The value is an order.

@@ -111,7 +111,7 @@ export const PROCESSING_SCENARIOS: readonly Scenario[] = [
       const topology = new Topology();
       const windows = topology
         .stream(numbers("in"))
-        .window({ sizeMs: 1_000, closeAfterIdleMs: 500 });
+        .window({ sizeMs: 1_000, graceMs: 0, closeAfterIdleMs: 500 });
       windows
         .aggregate("sums", SUM)
         .final()

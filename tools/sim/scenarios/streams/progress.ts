@@ -90,7 +90,7 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
       await stage.send("in", "last", 0, wallMs(stage) + 5_000);
       const finals = (input: Stream<string, number>) =>
         input
-          .window({ sizeMs: 1_000 })
+          .window({ sizeMs: 1_000, graceMs: 0 })
           .count("counts")
           .final()
           .map(({ value }) => value);

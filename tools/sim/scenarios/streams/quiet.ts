@@ -12,7 +12,7 @@ const { key, value } = numbers("in");
 const rekeyed = (stream: Numbers): Numbers => stream.keyBy("all", () => "a", { key, value });
 const counted = (stream: Numbers, sizeMs: number, closeAfterIdleMs?: number): Numbers =>
   stream
-    .window({ sizeMs, closeAfterIdleMs })
+    .window({ sizeMs, graceMs: 0, closeAfterIdleMs })
     .count("n")
     .final()
     .map((window) => window.value);

@@ -31,7 +31,7 @@ function versioned(shape: "keyBy" | "merge" | "stateless", version: 1 | 2): Topo
     stream = stream.leftJoin(topology.table(numbers("rates")), (each) => each);
   if (version === 2)
     stream = stream
-      .window({ sizeMs: 100 })
+      .window({ sizeMs: 100, graceMs: 0 })
       .count("n")
       .final()
       .map((window) => window.value);

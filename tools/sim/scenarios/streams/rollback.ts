@@ -48,7 +48,7 @@ export const ROLLBACK_SCENARIOS: readonly Scenario[] = [
         const pairs = { name: "pairs", withinMs: 100, graceMs: 0, left: value, right: value };
         input.join(topology.stream(numbers("more")), (each) => each, pairs);
         input.leftJoin(topology.table(numbers("rates")), (each) => each);
-        input.window({ sizeMs: 100 }).count("windows");
+        input.window({ sizeMs: 100, graceMs: 0 }).count("windows");
       });
       await deploy(stage, version(counted), 1);
       await stage.send("rates", "a", 10);

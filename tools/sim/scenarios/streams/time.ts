@@ -11,7 +11,7 @@ const { key, value } = numbers("in");
 const rekeyed = (stream: Numbers): Numbers => stream.keyBy("all", () => "a", { key, value });
 const counted = (stream: Numbers, closeAfterIdleMs?: number): Numbers =>
   stream
-    .window({ sizeMs: 100, closeAfterIdleMs })
+    .window({ sizeMs: 100, graceMs: 0, closeAfterIdleMs })
     .count("n")
     .final()
     .map((window) => window.value);
@@ -348,7 +348,7 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
         "one",
         pipeline((input, topology) =>
           priced(counted(input), topology)
-            .window({ sizeMs: 10 })
+            .window({ sizeMs: 10, graceMs: 0 })
             .aggregate("sums", SUM)
             .final()
             .map((window) => window.value),

@@ -1,5 +1,5 @@
 /** Finds which state depends on which input, for the checks of offsets and deployments. */
-import type { Lineage, PendingRules, StoreOrigin } from "../plan.ts";
+import type { Lineage, PendingRules, StoreOrigin } from "../lineage.ts";
 import { isStateful, reachable, type Step, stepTitle, streamInputsOf } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import type { Timing } from "./timing.ts";

@@ -14,6 +14,7 @@ import { CommitInterval } from "./core/commit-interval.ts";
 import { TaskAssignor, TIME_STORE } from "./core/task-assignor.ts";
 import { GroupProgress } from "./group-progress.ts";
 import { Idleness } from "./idleness.ts";
+import { KeyPlacement } from "./key-placement.ts";
 import { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { GlobalCopy } from "./state/global-copy.ts";
@@ -50,6 +51,7 @@ export class Instance {
       | "limits"
       | "feed"
       | "newState"
+      | "placement"
       | "readGlobal"
       | "runsAll"
       | "subtopologies"
@@ -116,6 +118,7 @@ export class Instance {
       },
       batchSizes: new Map(),
       limits: new RecordLimits(clients.environment, settings.compressionType),
+      placement: new KeyPlacement(clients),
       warnings: new TimeWarnings(clients),
       tasksOf: (name) =>
         parts.topics.tasksOf(

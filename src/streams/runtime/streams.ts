@@ -43,15 +43,12 @@ export class Streams implements AsyncDisposable {
   /** Throws INVALID_ARGUMENT. */
   constructor(topology: Topology, options: StreamsOptions) {
     const settings = streamsSettings(options);
-    const { applicationId, deadLetterTopic, lateTopic } = settings;
+    const { applicationId, deadLetterTopic } = settings;
     const plan = compile(topology, applicationId);
     const read = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
-    for (const [option, topic] of Object.entries({
-      deadLetter: deadLetterTopic,
-      lateRecords: lateTopic,
-    })) {
-      if (topic === undefined || !read.includes(topic)) continue;
-      throw invalidArgument(`${option}.topic`, topic, "a topic that the topology does not read");
+    if (deadLetterTopic !== undefined && read.includes(deadLetterTopic)) {
+      const allowed = "a topic that the topology does not read";
+      throw invalidArgument("deadLetter.topic", deadLetterTopic, allowed);
     }
     this.#settings = settings;
     this.#plan = plan;

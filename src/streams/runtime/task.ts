@@ -26,6 +26,7 @@ import { isStateless, timeNoteOf, withInputNotes } from "./core/commit-notes.ts"
 import type { Committed } from "./core/continuity.ts";
 import { startNote, withoutStarts } from "./core/starts.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
+import type { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
@@ -52,6 +53,7 @@ export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGloba
   readonly subtopologies: readonly Subtopology[];
   readonly newState: (subtopology: Subtopology, partition: number) => TaskState;
   readonly warnings: TimeWarnings;
+  readonly placement: KeyPlacement;
   readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
   readonly batchSizes: Map<string, BatchSize>;
@@ -452,7 +454,8 @@ export class Task {
       const records = await feed.take(input, QUEUE_RECORDS);
       if (records[0] === undefined) continue;
       if (!this.#offsets.has(topic)) this.#offsets.set(topic, records[0].offset);
-      topics.checkKeys(this.subtopology, records);
+      if (this.subtopology.stores.length > 0 && !topics.isInternal(topic))
+        this.#parts.placement.check(records, topics.tasksOf(this.subtopology));
       if (marks === undefined) await this.#add(processor, topic, records);
       else if (this.#processor === processor) this.#untimed.set(topic, records);
     }

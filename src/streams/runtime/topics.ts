@@ -4,7 +4,8 @@ import type { NewTopic, TopicDescription } from "../../client/admin/types.ts";
 import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
-import type { InputRecord, Plan, StoreOrigin, Subtopology } from "../plan.ts";
+import type { StoreOrigin } from "../lineage.ts";
+import type { Plan, Subtopology } from "../plan.ts";
 import { countInstances, withFailovers } from "./admin/application.ts";
 import type { Clients } from "./clients.ts";
 import { type CopiedTopic, wasRewound } from "./core/checkpoint.ts";
@@ -33,7 +34,6 @@ import {
 } from "./core/start-checks.ts";
 import { KnownPartitions, type TaskInput, withoutStarts } from "./core/starts.ts";
 import { internalTopics, taskCounts } from "./core/task-counts.ts";
-import { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
 import { sharedCalls } from "./shared-calls.ts";
 import { checkAdoption } from "./state/adoption.ts";
@@ -60,7 +60,6 @@ export class Topics {
   readonly #changelogs = new Map<string, CopiedTopic>();
   readonly #sources: readonly string[];
   readonly #internal: readonly string[];
-  readonly #placement: KeyPlacement;
   readonly #ledger: Ledger;
   readonly #ids = new Map<string, string>();
   /** The instance's signal. A task's own must not end a refresh that other tasks wait for. */
@@ -70,7 +69,6 @@ export class Topics {
   constructor(clients: Clients, plan: Plan, settings: Settings) {
     this.#clients = clients;
     this.#plan = plan;
-    this.#placement = new KeyPlacement(clients);
     this.#settings = settings;
     const { applicationId } = settings;
     this.#ledger = new Ledger(clients, applicationId);
@@ -121,12 +119,6 @@ export class Topics {
     return this.#changelogs.get(topic) as CopiedTopic;
   }
 
-  /** Warns if the records, which are of one source, have keys that belong to another task. */
-  checkKeys(subtopology: Subtopology, records: readonly InputRecord[]): void {
-    if (subtopology.stores.length === 0 || this.#internal.includes(records[0]?.topic ?? "")) return;
-    this.#placement.check(records, this.tasksOf(subtopology));
-  }
-
   /** Names a mistake before it creates any topic. */
   async prepare(localStores: readonly string[], signal: AbortSignal): Promise<void> {
     const clients = this.#clients;
@@ -135,7 +127,6 @@ export class Topics {
     const sinks = subtopologies.flatMap((each) => each.sinks.map(({ topic }) => topic));
     const names = [...this.#sources, ...this.#internal, ...sinks, ...globalTopics];
     if (deadLetterTopic !== undefined) names.push(deadLetterTopic);
-    if (this.#settings.lateTopic !== undefined) names.push(this.#settings.lateTopic);
     this.#stop = signal;
     const ledger = this.#ledger;
     const { hasLedger } = this;

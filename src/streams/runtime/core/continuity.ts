@@ -1,6 +1,7 @@
 /** Decides whether an application can continue from its offsets without changing or losing state. */
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { Plan, StoreOrigin, Subtopology } from "../../plan.ts";
+import type { StoreOrigin } from "../../lineage.ts";
+import type { Plan, Subtopology } from "../../plan.ts";
 import {
   decodeStoreNotes,
   encodeStoreNotes,

@@ -11,7 +11,7 @@
  * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
  * | `reset` | Whether a reset has begun |
  */
-import type { PendingRules } from "../../plan.ts";
+import type { PendingRules } from "../../lineage.ts";
 
 export const LEDGER_SUFFIX = "-streams.ledger";
 

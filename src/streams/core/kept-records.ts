@@ -1,0 +1,26 @@
+/**
+ * The records that an application could not use. Each is kept in the form of a dead letter, with its
+ * reason in the header `ottla.dlq.error.name`.
+ */
+
+export const KEPT_REASONS = ["late", "wrong-time", "null", "unmatched", "wrong-partition"] as const;
+export type KeptReason = (typeof KEPT_REASONS)[number];
+
+/** On a kept record that other steps have processed. They would process it again if it were sent back. */
+export const PARTLY_PROCESSED_HEADER = "ottla.dlq.partly.processed";
+/** On a record that was sent back: the `applicationId` that kept it. Other applications have seen it, and skip it. */
+export const REDRIVEN_FOR_HEADER = "ottla.dlq.redriven.for";
+
+/** The application creates the topic for its first kept record. */
+export const KEPT_TOPIC = {
+  partitions: 1,
+  configs: {
+    "cleanup.policy": "delete",
+    "retention.ms": 30 * 86_400_000,
+    "retention.bytes": 2 ** 30,
+  },
+} as const;
+
+export function keptTopicOf(applicationId: string): string {
+  return `${applicationId}-streams.kept`;
+}

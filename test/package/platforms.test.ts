@@ -157,6 +157,11 @@ describe("pnpm", () => {
       ]);
     });
 
+    it("tells a consumer's loops from its streams", async () => {
+      const program = join(import.meta.dirname, "../support/misjudged-readers.ts");
+      expect(await project.lines(...runtime, program)).toEqual(["[]"]);
+    });
+
     it("runs the command, except for brokers", async () => {
       const ottla = (...words: string[]) =>
         project.run(...runtime, "node_modules/ottla/dist/cli/ottla.cjs", ...words);

@@ -1,14 +1,45 @@
-import * as util from "node:util";
+/** Tells from the stack who asks an iterator for an item. The patterns cover Node, Bun and Deno. */
 
-/** The functions with which Node's streams pull from an iterator. */
-const PUMP =
-  /^node:internal\/(streams\/from |streams\/pipeline pumpTo|webstreams\/readablestream )/;
+const FRAMES_COUNT = 32;
+/** Frames that only pass a call on, or that run the microtask queue between a function and its awaiters. */
+const PASSING =
+  /node:internal\/(process\/task_queues|timers|per_context|webstreams\/util)|ext:(core|deno_webidl)\/|\((<anonymous>|native\b.*|index \d+)\)$/;
+const RUNTIME = /[( ](node|ext|internal|bun):|\(unknown\)$/;
+/** The functions with which streams pull from their source. */
+const PULLING = [
+  /[/:]streams\/from\b/,
+  /\bpumpTo\w+ .*[/:]streams\/pipeline\b/,
+  /(\.read|<anonymous>) \(.*[/:]streams\/readable\b/,
+  /\/webstreams\/readablestream\b/,
+  /ReadableStream.*deno_web\/06_streams/,
+  // Bun's web streams have no frames. It shows this one unless a loop resumes the generator.
+  /at next \(unknown\)$/,
+];
 
 /**
- * Whether the nearest caller inside Node is a stream that pulls, as `Readable.from` and `pipeline` do,
- * directly or through generators. Other runtimes cannot tell.
+ * Whether a stream waits for the current call of `callee`, directly or through generators. Only the
+ * runtime's nearest frame counts, because a stream's listener or `write` may start a loop of its own.
  */
-export function isCalledByStream(): boolean {
-  const caller = util.getCallSites?.(16).find(({ scriptName }) => scriptName.startsWith("node:"));
-  return caller !== undefined && PUMP.test(`${caller.scriptName} ${caller.functionName}`);
+export function isCalledByStream(callee: (...args: never[]) => unknown): boolean {
+  const frames = framesAbove(callee).filter((frame) => !PASSING.test(frame));
+  // A loop has a frame of its own. Without one, native code is the caller.
+  if (frames.length === 0) return true;
+  const nearest = frames.find((frame) => RUNTIME.test(frame));
+  return nearest !== undefined && PULLING.some((pattern) => pattern.test(nearest));
+}
+
+/** Unlike `util.getCallSites`, an error's stack includes the functions that await the caller. */
+function framesAbove(callee: (...args: never[]) => unknown): string[] {
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  // `Reflect.set` does not throw if `Error` is frozen.
+  Reflect.set(Error, "prepareStackTrace", undefined);
+  Reflect.set(Error, "stackTraceLimit", FRAMES_COUNT);
+  try {
+    const error = new Error();
+    Error.captureStackTrace(error, callee);
+    return String(error.stack).split("\n").slice(1);
+  } finally {
+    Reflect.set(Error, "prepareStackTrace", prepareStackTrace);
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  }
 }

@@ -4,6 +4,7 @@
  */
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
+import type { OffsetRange } from "./core/outstanding.ts";
 import { nameOf, type PartitionState } from "./core/partition-state.ts";
 import { Delivery, type Processed } from "./core/unacknowledged.ts";
 import { type FailureParts, isAssigned } from "./failures.ts";
@@ -15,8 +16,9 @@ interface Abandoned {
   readonly rest: Delivery;
   /** How many loops in a row have ended at `from`. */
   readonly count: number;
-  /** `commit()` has warned of it. */
+  /** `commit()` has warned of it, or it is outstanding and has reports of its own. */
   readonly isReported: boolean;
+  readonly isLoop: boolean;
 }
 
 /** A spin is this many repeats after which the next loop began without a wait. */
@@ -46,7 +48,7 @@ export class AbandonedMessages {
   }
 
   /** The delivery's iteration has ended. */
-  add(delivery: Delivery): void {
+  add(delivery: Delivery, isLoop = true): void {
     const { end, epochBefore, from, isHandler, state } = delivery;
     if (state === undefined || from >= end) return;
     this.putBack(state, from, epochBefore);
@@ -54,13 +56,28 @@ export class AbandonedMessages {
     const last = this.#last.get(nameOf(state));
     const count = last?.from === from ? last.count + 1 : 1;
     const rest = Object.assign(new Delivery(false), delivery);
-    const abandoned = { state, from, rest, count, isReported: delivery.wantsCommit };
+    const abandoned = {
+      state,
+      from,
+      rest,
+      count,
+      isLoop,
+      isReported: delivery.wantsCommit || !isLoop,
+    };
     this.#last.set(nameOf(state), abandoned);
     if (count === 1) {
       this.#spinsCount = 0;
       this.reportUncommitted(delivery);
     } else this.#repeat = { abandoned, endedMs: this.#parts.cluster.nowMs() };
-    if (count === 2) this.#report(state, from, repeatText(abandoned));
+    if (count === 2) this.report(state, from, repeatText(abandoned));
+  }
+
+  /** A reader that is no loop has ended, and this is its oldest outstanding range. */
+  addOutstanding(state: PartitionState, { epochBefore, from }: OffsetRange): void {
+    this.add(
+      Object.assign(new Delivery(false), { state, from, end: from + 1, epochBefore }),
+      false,
+    );
   }
 
   /** A program that calls `commit()` and then stops expects its last message to be committed. */
@@ -68,7 +85,7 @@ export class AbandonedMessages {
     if (state === undefined || !wantsCommit || isHandler || from >= end) return;
     const problem = "commit() did not include this message, because the loop's body had not ended";
     const advice = "call consumer.acknowledge(message) first if it is processed";
-    this.#report(state, from, `${nameOf(state)} at offset ${from}: ${problem}; ${advice}`);
+    this.report(state, from, `${nameOf(state)} at offset ${from}: ${problem}; ${advice}`);
   }
 
   acknowledge(state: PartitionState, offsets: readonly Offset[]): void {
@@ -116,7 +133,7 @@ export class AbandonedMessages {
     for (const { count, from, isReported, state } of this.#waiting()) {
       if (count > 1 || isReported) continue;
       const problem = "a loop ended at this message, so the group gets it again";
-      this.#report(state, from, `${nameOf(state)} at offset ${from}: ${problem}; ${ACKNOWLEDGE}`);
+      this.report(state, from, `${nameOf(state)} at offset ${from}: ${problem}; ${ACKNOWLEDGE}`);
     }
   }
 
@@ -128,7 +145,7 @@ export class AbandonedMessages {
     });
   }
 
-  #report({ partition, topic }: PartitionState, offset: Offset, message: string): void {
+  report({ partition, topic }: PartitionState, offset: Offset, message: string): void {
     const { observer } = this.#parts.cluster;
     const error = new OttlaError("MESSAGE_ABANDONED", message);
     observer.emit("error", { operation: "stall", error, topic, partition, offset });
@@ -136,6 +153,9 @@ export class AbandonedMessages {
   }
 }
 
-function repeatText({ count, from, state }: Abandoned): string {
+function repeatText({ count, from, isLoop, state }: Abandoned): string {
+  if (!isLoop) {
+    return `${nameOf(state)} at offset ${from}: ${count} readers in a row have ended without acknowledging this message, so it is delivered again; call consumer.acknowledge(message) when it is processed`;
+  }
   return `${nameOf(state)} at offset ${from}: ${count} loops in a row have ended at this message, so it is delivered again; ${ADVICE}`;
 }

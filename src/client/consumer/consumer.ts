@@ -16,6 +16,7 @@ import { type ConsumerStatus, type StatusOptions, withProblems } from "../observ
 import type { Bytes } from "../serializers.ts";
 import { checkTopicName } from "../topic-name.ts";
 import { AbandonedMessages } from "./abandoned.ts";
+import { Acknowledgements } from "./acknowledgements.ts";
 import {
   type CallSettings,
   checkPartition,
@@ -85,10 +86,10 @@ const LEAVE_MS = 30_000;
  *     await consumer.subscribe({ topics: ["orders"] });
  *     for await (const message of consumer) await bill(message);
  *
- * A message counts as processed when its handler returns, or its loop requests the next one. With
+ * A message counts as processed when its handler returns, its `for await` loop goes on, or it is passed
+ * to `acknowledge`. A stream or a call of `next()` processes nothing by reading. With
  * `enableAutoCommit`, processed offsets are committed every `autoCommitIntervalMs`, before partitions
- * are revoked, and on `close`. The message that a loop had when it exited is delivered again, unless
- * it was passed to `acknowledge`.
+ * are revoked, and on `close`. When a loop or a stream ends, its unprocessed messages are delivered again.
  *
  * Iteration continues until `close`. A new loop continues at the first unprocessed message. Iteration
  * throws OFFSET_OUT_OF_RANGE (with `autoOffsetReset` "none"), CORRUPT_MESSAGE, INVALID_RECORD (a
@@ -119,6 +120,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   readonly #deliveries = new Deliveries();
   readonly #pauses = new Pauses();
   readonly #abandoned: AbandonedMessages;
+  readonly #acknowledgements: Acknowledgements;
   readonly #slow: SlowHandlers | undefined;
   readonly #commits: RequestedCommits | undefined;
   /** Notified when a batch or an offset arrives, the group changes, or the consumer closes. */
@@ -163,11 +165,19 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
           autoOffsetReset: this.#options.core.autoOffsetReset,
           readCommitted: this.#options.core.readCommitted,
         },
-        (nowMs) => this.#slow?.watch(nowMs),
+        (nowMs) => {
+          this.#slow?.watch(nowMs);
+          this.#acknowledgements.watch(nowMs);
+        },
       );
       this.#slow = new SlowHandlers({ ...parts, group: this.#group }, group.core);
       this.#commits = new RequestedCommits({ ...parts, offsets: this.#group.offsets });
     }
+    this.#acknowledgements = new Acknowledgements({
+      ...parts,
+      abandoned: this.#abandoned,
+      group: this.#group,
+    });
     this.#reader = new MessageReader({
       driver: this.#driver,
       cluster: this.#cluster,
@@ -185,6 +195,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       group: this.#group,
       reader: this.#reader,
       abandoned: this.#abandoned,
+      acknowledgements: this.#acknowledgements,
       slow: this.#slow,
       commits: this.#commits,
       change: this.#change,
@@ -254,6 +265,8 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     checkTopicPartition("target", target);
     checkStart(target.offset);
     const state = this.#state(target);
+    this.#acknowledgements.checkSeek(state, target.offset);
+    state.outstanding = undefined;
     this.#deliveries.forget(state);
     this.#abandoned.forget(state);
     const { deliveredTopicId, failed, topicId } = state;
@@ -301,8 +314,9 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   /**
-   * Marks a loop's message or batch as processed, so that the loop can end with `break` and the next
-   * one continues after it. A commit includes it once the messages before it are processed too.
+   * Marks a message or batch as processed: in a stream's last stage, after `next()`, or before a loop's
+   * `break`. A commit includes it once the messages before it are processed too. It does nothing after
+   * `close`, or if the partition has moved.
    */
   acknowledge(item: Message<Key, Value> | MessageBatch<Key, Value>): void {
     const messages = messagesOf(item);
@@ -311,6 +325,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const offsets = messages.map(({ offset }) => offset);
     this.#deliveries.acknowledge(state, offsets);
     this.#abandoned.acknowledge(state, offsets);
+    this.#acknowledgements.acknowledge(state, offsets);
   }
 
   /** Returns the next message's offset, once it is known. */
@@ -347,7 +362,10 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   async commit(offsets?: readonly OffsetCommit[]): Promise<void> {
     this.#checkOpen();
     const group = this.#grouped("commit");
-    if (offsets === undefined) return await this.#commits?.commit();
+    if (offsets === undefined) {
+      this.#acknowledgements.onCommitRequested();
+      return await this.#commits?.commit();
+    }
     const seen = new Set<string>();
     const commits = partitionsOf("offsets", offsets).map((entry) => {
       const { offset, partition, topic } = entry;
@@ -364,11 +382,13 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       const topicId = state?.deliveredTopicId || (state?.topicId ?? "");
       return { state, commit: { topic, topicId, partition, offset, leaderEpoch, metadata } };
     });
+    this.#acknowledgements.onOffsetsPassed();
     await group.offsets.commit(commits.map(({ commit }) => commit));
     for (const { state, commit } of commits) {
       if (state === undefined) continue;
       this.#deliveries.advance(state, commit);
       this.#abandoned.advance(state, commit);
+      this.#acknowledgements.finish({ state, from: 0, end: commit.offset });
     }
   }
 
@@ -479,7 +499,11 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   /** Returns the consumer's health and lag. It does not wait for a broker. */
   status(options?: StatusOptions): ConsumerStatus {
     const status = this.#driver.status(this.#group?.core.member.failure, options);
-    const warnings = [...status.warnings, ...this.#abandoned.warnings()];
+    const warnings = [
+      ...status.warnings,
+      ...this.#abandoned.warnings(),
+      ...this.#acknowledgements.warnings(),
+    ];
     return { ...status, ...withProblems(status, this.#slow?.problems() ?? []), warnings };
   }
 

@@ -1,25 +1,24 @@
 /**
- * The consumer's async iterators. Asking for the next item acknowledges the previous one. Ending an
- * iterator in any other way puts it back.
+ * The consumer's async iterators. A loop's request finishes its previous item, and ending the loop
+ * puts that item back. The items of any other reader are outstanding (`acknowledgements.ts`).
  */
 
-import { isCalledByStream } from "../../adapters/system/stream-caller.ts";
 import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { abortedError } from "../errors.ts";
 import type { AbandonedMessages } from "./abandoned.ts";
+import type { Acknowledgements, Holder } from "./acknowledgements.ts";
 import { invalid } from "./arguments.ts";
 import { DeserializationError, type Message } from "./core/messages.ts";
-import type { PartitionState } from "./core/partition-state.ts";
-import { RecentDeliveries } from "./core/recent-deliveries.ts";
 import type { Deliveries, Delivery } from "./core/unacknowledged.ts";
 import type { BatchLimits, Cursor } from "./cursor.ts";
 import type { ConsumerDriver } from "./driver.ts";
 import { Failures } from "./failures.ts";
 import type { GroupDriver } from "./group/driver.ts";
+import { type Asker, iteratorOf, type Requests } from "./loop-requests.ts";
 import type { MessageBatch, MessageReader } from "./message-reader.ts";
-import { type RequestedCommits, readAheadError } from "./requested-commits.ts";
+import type { RequestedCommits } from "./requested-commits.ts";
 import type { SlowHandlers } from "./slow-handlers.ts";
 import type { MessagesOptions } from "./types.ts";
 
@@ -31,6 +30,7 @@ export interface IteratorParts<Key, Value> {
   readonly deliveries: Deliveries;
   readonly change: ChangeSignal;
   readonly abandoned: AbandonedMessages;
+  readonly acknowledgements: Acknowledgements;
   readonly slow: SlowHandlers | undefined;
   readonly commits: RequestedCommits | undefined;
   /** Whether `subscribe` or `assign` has been called. */
@@ -41,7 +41,7 @@ export type Item<Key, Value> =
   Message<Key, Value> | MessageBatch<Key, Value> | DeserializationError;
 
 type Items<Key, Value> = AsyncIterableIterator<Item<Key, Value>> &
-  Required<AsyncIterator<Item<Key, Value>>>;
+  Required<Pick<AsyncIterator<Item<Key, Value>>, "return">>;
 
 export interface IteratorSettings<Key, Value> {
   /** Without a cursor of its own, an iterator uses the shared one. */
@@ -53,8 +53,6 @@ export interface IteratorSettings<Key, Value> {
   readonly yieldsErrors: boolean;
   /** True for `run`, which counts the attempts of its handlers itself. */
   readonly isHandler?: boolean;
-  /** With it, the iterator's `throw` puts these items back. */
-  readonly recent?: RecentDeliveries;
 }
 
 /** A loop has no `retry` option. It fails when its body has been overdue this often for one message. */
@@ -85,6 +83,7 @@ export class Iterators<Key, Value> {
     const { abandoned, deliveries } = this.#parts;
     for (const delivery of deliveries.inProgress()) abandoned.reportUncommitted(delivery);
     if (this.#parts.group?.isSubscribed) abandoned.reportAtClose();
+    this.#parts.acknowledgements.reportAtClose();
     this.#closed = true;
     this.#parts.cluster.pace.close();
   }
@@ -100,7 +99,7 @@ export class Iterators<Key, Value> {
   }
 
   messages(options: MessagesOptions): AsyncIterableIterator<Message<Key, Value>> {
-    return this.#forLoops(this.#shared(undefined, options)) as AsyncIterableIterator<
+    return iteratorOf(this.#shared(undefined, options)) as AsyncIterableIterator<
       Message<Key, Value>
     >;
   }
@@ -109,99 +108,94 @@ export class Iterators<Key, Value> {
     limits: BatchLimits,
     options: MessagesOptions,
   ): AsyncIterableIterator<MessageBatch<Key, Value>> {
-    return this.#forLoops(this.#shared(limits, options)) as AsyncIterableIterator<
+    return iteratorOf(this.#shared(limits, options)) as AsyncIterableIterator<
       MessageBatch<Key, Value>
     >;
-  }
-
-  /**
-   * Notices a stream at the first two requests. The second is the first to mark a message as
-   * processed, and comes from the stream even if a generator has waited before its loop.
-   */
-  #forLoops(items: Items<Key, Value>): Items<Key, Value> {
-    const { commits, group } = this.#parts;
-    if (commits === undefined) return items;
-    const { next } = items;
-    let unchecked = 2;
-    items.next = () => {
-      if (unchecked === 0) return next();
-      unchecked--;
-      if (!isCalledByStream()) return next();
-      if (!group?.offsets.isAutoCommitting) {
-        commits.onReadAhead();
-        // However the stream ends, what it had buffered is delivered again.
-        items.return = () => items.throw().catch(() => ({ done: true, value: undefined }));
-        return next();
-      }
-      void items.return();
-      return Promise.reject(readAheadError());
-    };
-    return items;
   }
 
   /** Iterates over the shared cursor. Undecodable records go to `onError`, or are thrown. */
   #shared(
     limits: BatchLimits | undefined,
     { onError, signal }: MessagesOptions,
-  ): Items<Key, Value> {
-    const common = { cursor: undefined, limits, recent: new RecentDeliveries() };
-    if (onError === undefined) return this.open({ ...common, signal, yieldsErrors: false }).items;
+  ): Requests<Item<Key, Value>> {
+    const common = { cursor: undefined, limits };
+    if (onError === undefined) return this.#open({ ...common, signal, yieldsErrors: false });
     const failures = new Failures(this.#parts, onError, signal);
-    const { delivery, items } = this.open({
-      ...common,
-      signal: failures.signal,
-      yieldsErrors: true,
-    });
-    const end = async (): Promise<IteratorResult<Item<Key, Value>>> => {
+    const opened = this.#open({ ...common, signal: failures.signal, yieldsErrors: true });
+    const end = (): IteratorResult<Item<Key, Value>> => {
       failures.close();
-      await items.return?.();
-      return { done: true, value: undefined };
+      return opened.end();
     };
-    const next = async (): Promise<IteratorResult<Item<Key, Value>>> => {
+    const request: Requests<Item<Key, Value>>["request"] = async (asker, isLoop) => {
       try {
         for (;;) {
-          const result = await items.next();
+          const result = await opened.request(asker, isLoop);
           if (result.done === true) return end();
           if (!(result.value instanceof DeserializationError)) return result;
           const { offset, partition, topic } = result.value;
-          const state = delivery.state ?? this.#parts.driver.core.state(topic, partition);
+          const state = opened.delivery.state ?? this.#parts.driver.core.state(topic, partition);
           if (state !== undefined)
             failures.report({ state, offset, end: offset + 1 }, result.value);
         }
       } catch (thrown) {
-        await items.return?.();
+        opened.end();
         throw failures.fatal === undefined ? thrown : failures.fatal.error;
       }
     };
-    const fail = (error: unknown): Promise<IteratorResult<Item<Key, Value>>> => {
-      failures.close();
-      return items.throw(error);
-    };
-    const iterator = { next, return: end, throw: fail, [Symbol.asyncIterator]: () => iterator };
-    return iterator;
+    return { request, end };
   }
 
-  /** `delivery` describes the item that was yielded last. */
+  /** For the SDK's own loops, whose every request finishes an item. `delivery` describes the last one. */
   open(settings: IteratorSettings<Key, Value>): {
     readonly items: Items<Key, Value>;
     readonly delivery: Delivery;
   } {
-    const { cursor, isHandler = false, limits, recent, signal, yieldsErrors } = settings;
+    const { delivery, end, request } = this.#open(settings);
+    const asker: Asker = { isWaiting: false, held: undefined };
+    const items: Items<Key, Value> = {
+      next: () => request(asker, true),
+      return: () => Promise.resolve(end()),
+      [Symbol.asyncIterator]: () => items,
+    };
+    return { items, delivery };
+  }
+
+  #open(
+    settings: IteratorSettings<Key, Value>,
+  ): Requests<Item<Key, Value>> & { readonly delivery: Delivery } {
+    const { cursor, isHandler = false, limits, signal, yieldsErrors } = settings;
     const { abandoned, change, cluster, commits, group, deliveries, reader, slow } = this.#parts;
+    const { acknowledgements } = this.#parts;
     const delivery = deliveries.open({ isHandler });
+    let first: Asker | undefined;
+    /** The asker that got the delivery's item, unless that is an undecodable record. */
+    let owner: Asker | undefined;
+    /** Set once the iterator has a reader other than one loop. Its items are then outstanding. */
+    let holder: Holder | undefined;
+    const hold = (by: Holder, nowMs: number): void => {
+      const { acknowledged, end, epochBefore, from, jumps, serial, state } = delivery;
+      if (state === undefined || owner === undefined) return;
+      delivery.state = undefined;
+      if (state.held) change.notify();
+      if (from >= end) return;
+      owner.held = { state, serial, from, end, jumps, epochBefore };
+      acknowledgements.add(by, owner.held, nowMs);
+      if (acknowledged !== undefined) acknowledgements.acknowledge(state, [...acknowledged]);
+    };
     const end = (): IteratorResult<Item<Key, Value>> => {
       const { state } = delivery;
       if (!this.#closed) abandoned.add(delivery);
       else if (state !== undefined) abandoned.putBack(state, delivery.from, delivery.epochBefore);
       delivery.state = undefined;
       deliveries.end(delivery);
+      if (holder !== undefined) acknowledgements.putBack(holder);
       commits?.onEnded(delivery, state);
       if (cursor === undefined && this.#concurrentCount > 0) reader.renew();
       // A revocation may be waiting for this delivery.
       if (state?.held === true) change.notify();
       return { done: true, value: undefined };
     };
-    const taken = (nowMs: number): Item<Key, Value> | undefined => {
+    const taken = (asker: Asker, nowMs: number): Item<Key, Value> | undefined => {
       const from = cursor ?? reader.shared;
       const item =
         (limits === undefined
@@ -209,15 +203,26 @@ export class Iterators<Key, Value> {
           : reader.takeBatch(from, delivery, limits)) ??
         reader.takeFailure(from, delivery, yieldsErrors);
       if (item === undefined) return undefined;
-      recent?.add(delivery.state as PartitionState, delivery.from);
+      asker.isWaiting = false;
+      owner = yieldsErrors && item instanceof DeserializationError ? undefined : asker;
+      if (holder !== undefined) hold(holder, nowMs);
       if (slow === undefined) return item;
       delivery.begin(nowMs);
       if (!isHandler) this.#limitAttempts(delivery, slow);
       return item;
     };
-    const next = (): Promise<IteratorResult<Item<Key, Value>>> => {
-      const { state } = delivery;
+    const request = (asker: Asker, isLoop: boolean): Promise<IteratorResult<Item<Key, Value>>> => {
       const nowMs = cluster.nowMs();
+      if (first === undefined) acknowledgements.endHolders();
+      first ??= asker;
+      if (holder === undefined && !(isLoop && asker === first)) {
+        holder = { held: new WeakSet(), end };
+        hold(holder, nowMs);
+      }
+      if (isLoop && asker.held !== undefined) acknowledgements.finish(asker.held);
+      asker.held = undefined;
+      asker.isWaiting = true;
+      const { state } = delivery;
       if (slow?.check(delivery, nowMs) === false && !isHandler) slow.settle(delivery);
       delivery.state = undefined;
       commits?.onEnded(delivery, state);
@@ -229,7 +234,8 @@ export class Iterators<Key, Value> {
       try {
         if (signal?.aborted === true) throw abortedError(signal);
         if (!isHandler) abandoned.checkSpin(nowMs);
-        const value = cluster.pace.isSpent(nowMs) ? undefined : taken(nowMs);
+        if (holder !== undefined) acknowledgements.checkLimit();
+        const value = cluster.pace.isSpent(nowMs) ? undefined : taken(asker, nowMs);
         // Fast path: a message that is already decoded is returned without an async function.
         if (value !== undefined) return Promise.resolve({ done: false, value });
       } catch (thrown) {
@@ -237,20 +243,9 @@ export class Iterators<Key, Value> {
         return Promise.reject(thrown);
       }
       const isOver = (): boolean => this.#closed || !delivery.open;
-      return this.#nextLoaded(settings, { take: taken, end, isOver });
+      return this.#nextLoaded(settings, { take: (atMs) => taken(asker, atMs), end, isOver });
     };
-    const iterator: Items<Key, Value> = {
-      next,
-      return: () => Promise.resolve(end()),
-      // `for await` never calls this. `Readable.from` does when its stream is destroyed.
-      throw: (error: unknown) => {
-        end();
-        for (const [state, from] of recent?.takeOldest() ?? []) abandoned.putBack(state, from);
-        return Promise.reject(error);
-      },
-      [Symbol.asyncIterator]: () => iterator,
-    };
-    return { items: iterator, delivery };
+    return { request, end, delivery };
   }
 
   /** Throws if the message has spent its attempts. The next loop starts to count again. */

@@ -457,6 +457,7 @@ function recordDelivery(delivery: Delivery, span: Span<unknown, unknown>, from: 
   const { batch, state } = span.ready;
   delivery.sources = span.sources;
   delivery.state = state;
+  delivery.serial = ++state.deliveriesCount;
   delivery.from = from;
   delivery.end = from + 1;
   delivery.jumps = undefined;

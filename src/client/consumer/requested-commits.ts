@@ -2,7 +2,6 @@
  * `commit()` without offsets. It commits what is processed, and each message that is in progress
  * follows as soon as it is processed too.
  */
-import { OttlaError } from "../../core/model/errors.ts";
 import type { PartitionState } from "./core/partition-state.ts";
 import type { Deliveries, Delivery } from "./core/unacknowledged.ts";
 import type { ConsumerDriver } from "./driver.ts";
@@ -14,32 +13,16 @@ export interface RequestedCommitParts {
   readonly offsets: GroupOffsets;
 }
 
-/** A stream asks for the next message while earlier ones are in its buffers, and those would be committed. */
-export function readAheadError(): OttlaError {
-  return new OttlaError(
-    "INVALID_ARGUMENT",
-    "a stream reads ahead, so this consumer would commit messages that are not processed yet; use run() or a for await loop that waits for each write, or set enableAutoCommit to false and call commit([{ topic, partition, offset: offset + 1 }]) in the stream's last stage",
-    { field: "enableAutoCommit" },
-  );
-}
-
 export class RequestedCommits {
   readonly #parts: RequestedCommitParts;
   /** The last commit of `onEnded`, while it is in flight. */
   #following: Promise<void> | undefined;
-  #isReadAhead = false;
 
   constructor(parts: RequestedCommitParts) {
     this.#parts = parts;
   }
 
-  /** From now on the consumer does not know what is processed. */
-  onReadAhead(): void {
-    this.#isReadAhead = true;
-  }
-
   async commit(): Promise<void> {
-    if (this.#isReadAhead) throw readAheadError();
     for (const delivery of this.#parts.deliveries.inProgress()) delivery.wantsCommit = true;
     // Otherwise a handler that commits each message would send every offset twice.
     if (this.#following !== undefined) await this.#following;

@@ -452,7 +452,8 @@ it("who leaves amid a rebalance has committed what it kept through it", async ()
   const consumer = textConsumer({ ...options, environment: { transport } });
   await consumer.subscribe({ topics: ["kept"] });
   const messages = consumer[Symbol.asyncIterator]();
-  for (let count = 0; count < 10; count++) await messages.next();
+  for (let count = 0; count < 9; count++) consumer.acknowledge((await messages.next()).value);
+  await messages.next();
   // Nothing that it is told comes, once it has joined again.
   transport.holdFrom("join");
   await using next = textConsumer(options);
@@ -649,7 +650,7 @@ it("partitions by hand may be committed for a group that nobody is in", async ()
     await using consumer = textConsumer(options);
     await consumer.assign([{ topic: "by-hand", partition: 0 }]);
     const messages = consumer[Symbol.asyncIterator]();
-    await messages.next();
+    consumer.acknowledge((await messages.next()).value);
     await messages.next();
   }
   await using member = textConsumer(options);

@@ -1,5 +1,5 @@
 /** The message that a loop has when it ends, and handlers without options for their failures. */
-import { Readable, Writable } from "node:stream";
+import { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { describe, expect, it } from "vitest";
 import { systemClock } from "../../../src/adapters/system/system-clock.ts";
@@ -137,10 +137,13 @@ describe("a loop that ends", () => {
     await using stage = await reading(topic, 600);
     const sink = new Writable({
       objectMode: true,
-      write: ({ offset }, _, done) => void setImmediate(done, offset === 400 ? OUTAGE : null),
+      write: (message, _, done) => {
+        if (message.offset < 400) stage.consumer.acknowledge(message);
+        setImmediate(done, message.offset === 400 ? OUTAGE : null);
+      },
     });
-    await expect(pipeline(Readable.from(stage.consumer), sink)).rejects.toBe(OUTAGE);
-    expect((await takeOne(stage.consumer)).offset).toBeLessThanOrEqual(400);
+    await expect(pipeline(stage.consumer, sink)).rejects.toBe(OUTAGE);
+    expect((await takeOne(stage.consumer)).offset).toBe(400);
   });
 });
 

@@ -28,6 +28,7 @@ export type ReaderClient = Pick<
   | "resume"
   | "seek"
 > & {
+  acknowledge?: Consumer["acknowledge"];
   assign(places: Parameters<Consumer["assign"]>[0]): Promise<void>;
   close(): Promise<void>;
 };

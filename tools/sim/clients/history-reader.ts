@@ -87,6 +87,7 @@ export class HistoryReader {
           this.#positions.set(key, message.offset + 1);
         }
         counts.polled += batch.messages.length;
+        this.consumer.acknowledge?.(batch);
         onBatch?.(batch);
       }
     } catch (thrown) {

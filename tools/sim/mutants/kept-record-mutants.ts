@@ -40,6 +40,20 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: "test/unit/client/abandoned-messages.test.ts",
   },
   {
+    name: "late-acknowledgement-passes-another-reader",
+    file: "src/client/consumer/core/outstanding.ts",
+    find: " || this.#isMixed || position",
+    replace: " || position",
+    test: "test/unit/client/outstanding.test.ts",
+  },
+  {
+    name: "stream-counts-as-a-loop",
+    file: "src/client/consumer/loop-requests.ts",
+    find: "!isCalledByStream(next)",
+    replace: "true",
+    test: "test/unit/client/abandoned-messages.test.ts",
+  },
+  {
     name: "cursor-outlives-an-unclean-election",
     file: "src/core/metadata/delta.ts",
     find: "isLoss ? leaderEpoch : old.lossEpoch",

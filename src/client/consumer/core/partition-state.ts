@@ -1,6 +1,7 @@
 /** The consumer's state for one assigned partition. */
 import type { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
+import type { Outstanding } from "./outstanding.ts";
 import { ReadReplica } from "./read-replica.ts";
 
 /** Where to start reading: an offset, either end of the log, or the first record at or after a timestamp. */
@@ -70,6 +71,10 @@ export class PartitionState {
   stalled = false;
   /** Set while the partition has unfinished messages in a keyed run. A seek clears it. */
   window: PendingWindow | undefined;
+  /** The messages that wait for `acknowledge`. The application's seek clears it. */
+  outstanding: Outstanding | undefined;
+  /** How many messages and batches were delivered. */
+  deliveriesCount = 0;
   /** Bytes of this partition's batches in the fetch buffer. */
   readyBytes = 0;
   /** Set when the partition has used its share of the buffer. Fetching resumes at this level. */

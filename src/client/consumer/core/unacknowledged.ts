@@ -1,7 +1,7 @@
 /**
  * Tracks messages that were delivered to the application and are not known to be processed. That is
  * known when a handler returns, or a loop requests the next message. A partition's commit offset
- * stops at its oldest such delivery.
+ * stops at its oldest such delivery, or at its oldest outstanding message (`outstanding.ts`).
  */
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { NONE } from "../../../core/model/ids.ts";
@@ -12,6 +12,8 @@ import type { PartitionState } from "./partition-state.ts";
 export class Delivery {
   /** Undefined if the iterator has nothing unacknowledged. */
   state: PartitionState | undefined;
+  /** Its number among the partition's deliveries. */
+  serial = 0;
   /** Offset of the first delivered message. */
   from: Offset = 0;
   /** The offset after the last delivered message. */
@@ -209,6 +211,10 @@ export class Deliveries {
     const oldest = state.window?.oldest;
     if (oldest !== undefined && oldest.offset < position) {
       processed = { offset: oldest.offset, leaderEpoch: oldest.epochBefore };
+    }
+    const waiting = state.outstanding?.returned ? undefined : state.outstanding?.oldest;
+    if (waiting !== undefined && waiting.from < processed.offset) {
+      processed = { offset: waiting.from, leaderEpoch: waiting.epochBefore };
     }
     for (const { epochBefore, from, state: held } of this.#all()) {
       if (held !== state || from >= processed.offset) continue;

@@ -324,8 +324,38 @@ const overtaken = progress(
   },
 );
 
+const readAhead = progress(
+  "reader-that-reads-ahead",
+  "messages from next() wait for acknowledge, and delay no rebalance",
+  async (script, groups) => {
+    await groups.fill("ahead", 6);
+    const consumer = await groups.join("ahead");
+    const messages = consumer.messages();
+    const take = async () => (await groups.done(messages.next())).value;
+    const read = [await take(), await take(), await take(), await take()];
+    await script.wait(40_000);
+    script.expectEqual("the commit before acknowledge", await groups.committed("ahead"), 0);
+    script.expectEqual("the warnings", groups.warnings.length, 1);
+    script.expectEqual("the warnings of status()", consumer.status().warnings, groups.warnings);
+    for (const at of [3, 0]) consumer.acknowledge(read[at]);
+    await groups.done(consumer.commit());
+    script.expectEqual("the commit after acknowledge", await groups.committed("ahead"), 1);
+    await groups.done(messages.return?.() ?? Promise.reject(OUTAGE));
+    const again = await take();
+    script.expectEqual("the message after the reader's end", again.offset, 1);
+    consumer.acknowledge(again);
+    await take();
+    const other = await groups.join("ahead");
+    script.expectEqual("the commit at the rebalance", await groups.committed("ahead"), 2);
+    script.expectEqual("health", consumer.status().healthy, true);
+    await groups.done(Promise.all([consumer.close(), other.close()]));
+    consumer.acknowledge(read[2]);
+  },
+);
+
 export const PROGRESS_SCENARIOS: readonly Scenario[] = [
   failedLoop,
+  readAhead,
   slowHandler("slow-handler", "a slow handler spends its attempts", 3 * POLL_MS, {}),
   slowHandler(
     "hung-handler",

@@ -101,6 +101,8 @@ export class BatchSource {
     this.#waiting = true;
     const settle = (arrived: { batch: RawBatch } | { error: unknown } | undefined): void => {
       if (batches !== this.#batches) return;
+      // Otherwise the end of the iteration would move the positions back.
+      if (arrived !== undefined && "batch" in arrived) this.consumer.acknowledge(arrived.batch);
       this.#waiting = false;
       this.#arrived = arrived;
       this.#wake();

@@ -93,7 +93,7 @@ function sinkUntil(consumer, stored: number[], last: number, atLast) {
 
 describe.each(READERS)("%s", (name, read) => {
   test("a pipeline that is run again continues at the message that failed", async () => {
-    await using consumer = await member(`failing ${name}`);
+    await using consumer = await member(`failing ${name}`, {}, "long");
     const stored: number[] = [];
     for (const last of [3, 29, 60]) {
       const sink = sinkUntil(consumer, stored, last, (done) => done(new Error("down")));
@@ -106,7 +106,7 @@ describe.each(READERS)("%s", (name, read) => {
   });
 
   test("the commit that a kill would leave is at the message in the sink", async () => {
-    await using consumer = await member(`hanging ${name}`);
+    await using consumer = await member(`hanging ${name}`, {}, "long");
     const { promise: hanging, resolve } = Promise.withResolvers<(error: Error) => void>();
     const reading = read(consumer, sinkUntil(consumer, [], 29, resolve)).catch(() => undefined);
     const fail = await hanging;
@@ -136,6 +136,13 @@ test("acknowledgements count in any order, and after the reader has ended", asyn
   expect((await consumer.messages().next()).value.offset).toBe(5);
 });
 
+test("a pipeline of Readable.from fails while the consumer waits for a message", async () => {
+  await using consumer = await member("idle");
+  const sink = sinkUntil(consumer, [], COUNT - 1, (done) => done(new Error("down")));
+  await expect(pipeline(Readable.from(consumer), sink)).rejects.toThrow("down");
+  expect((await consumer.messages().next()).value.offset).toBe(COUNT - 1);
+});
+
 test("a new reader gets what a stream holds that still waits for a message", async () => {
   await using consumer = await member("waiting");
   const stream = Readable.from(slowly(consumer)).resume();
@@ -159,6 +166,7 @@ test("loops that share an iterator each finish their own message", async () => {
   await setImmediate();
   await consumer.commit();
   expect(await committed("shared")).toBe(COUNT);
+  expect(consumer.warnings).toEqual([]);
 });
 
 test("a group that never acknowledges is reported at commit(), at close and at the limit", async () => {

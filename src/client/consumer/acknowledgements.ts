@@ -69,6 +69,7 @@ export class Acknowledgements {
     const { cluster, driver, group } = this.#parts;
     const { outstanding } = state;
     if (outstanding === undefined) return;
+    this.#hasAcknowledged = true;
     const { size } = outstanding;
     outstanding.acknowledge(from, end, cluster.nowMs());
     // A stream that works through its buffers requests nothing meanwhile.

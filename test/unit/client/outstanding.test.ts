@@ -1,7 +1,7 @@
 /** The offsets that wait for `acknowledge`, and which readers have any. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { MAX_RANGES_COUNT, Outstanding } from "../../../src/client/consumer/core/outstanding.ts";
 import { PartitionState } from "../../../src/client/consumer/core/partition-state.ts";

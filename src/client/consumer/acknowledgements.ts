@@ -42,7 +42,7 @@ export class Acknowledgements {
     this.#parts = parts;
   }
 
-  add(holder: Holder, delivered: Delivered, nowMs: number): void {
+  add(holder: Holder, delivered: Delivered<PartitionState>, nowMs: number): void {
     const { state } = delivered;
     if (state.outstanding === undefined || state.outstanding.returned !== undefined) {
       state.outstanding = new Outstanding();
@@ -65,7 +65,7 @@ export class Acknowledgements {
     }
   }
 
-  finish({ end, from, state }: Pick<Delivered, "state" | "from" | "end">): void {
+  finish({ end, from, state }: Pick<Delivered<PartitionState>, "state" | "from" | "end">): void {
     const { cluster, driver, group } = this.#parts;
     const { outstanding } = state;
     if (outstanding === undefined) return;

@@ -4,13 +4,14 @@
  */
 import { isCalledByStream } from "../../adapters/system/stream-caller.ts";
 import type { Delivered } from "./core/outstanding.ts";
+import type { PartitionState } from "./core/partition-state.ts";
 
 /** The caller of one `next` function. */
 export interface Asker {
   /** True from a request until its item is taken. */
   isWaiting: boolean;
   /** Its last item, if that is outstanding. */
-  held: Delivered | undefined;
+  held: Delivered<PartitionState> | undefined;
 }
 
 export interface Requests<Item> {

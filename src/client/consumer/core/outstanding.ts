@@ -3,11 +3,18 @@
  * They are kept as ranges, so a reader that never acknowledges needs little memory.
  */
 import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
-import type { PartitionState } from "./partition-state.ts";
+
+/** What this file reads of a `PartitionState`. */
+interface Progress {
+  readonly position: Offset | undefined;
+  readonly consumedEpoch: LeaderEpoch;
+  readonly seeks: number;
+  readonly deliveriesCount: number;
+}
 
 /** One message or batch. The fields are as in `Delivery`. */
-export interface Delivered {
-  readonly state: PartitionState;
+export interface Delivered<State = Progress> {
+  readonly state: State;
   readonly serial: number;
   readonly from: Offset;
   readonly end: Offset;
@@ -82,7 +89,7 @@ export class Outstanding {
   skipTo({
     position,
     seeks,
-  }: PartitionState): Pick<OffsetRange, "from" | "epochBefore"> | undefined {
+  }: Progress): Pick<OffsetRange, "from" | "epochBefore"> | undefined {
     const { returned } = this;
     if (returned?.seeks !== seeks || this.#isMixed || position === undefined) return undefined;
     const next = this.oldest ?? { from: this.#last.end, epochBefore: this.#last.epoch };

@@ -16,7 +16,7 @@ function reading() {
   return { state, outstanding, deliver };
 }
 
-it("has the offsets that a set would have", () => {
+it("has the offsets that a set would have", async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(30), fc.integer({ min: 1, max: 6 })));
   const property = fc.property(steps, (all) => {
     const { deliver, outstanding } = reading();
@@ -30,7 +30,7 @@ it("has the offsets that a set would have", () => {
       expect([outstanding.oldest?.from, outstanding.size]).toEqual([model[0], model.length]);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 it("does not wait for the offsets that a batch skips", () => {

@@ -86,10 +86,7 @@ export class Outstanding {
   }
 
   /** Where the partition can continue, if messages were acknowledged after they were put back. */
-  skipTo({
-    position,
-    seeks,
-  }: Progress): Pick<OffsetRange, "from" | "epochBefore"> | undefined {
+  skipTo({ position, seeks }: Progress): Pick<OffsetRange, "from" | "epochBefore"> | undefined {
     const { returned } = this;
     if (returned?.seeks !== seeks || this.#isMixed || position === undefined) return undefined;
     const next = this.oldest ?? { from: this.#last.end, epochBefore: this.#last.epoch };

@@ -691,7 +691,7 @@ export const ERRORS = {
     -1,
     false,
     "FAILED_PRECONDITION",
-    "A loop ends before its message counts as processed. Call acknowledge() before break, or wait before another attempt.",
+    "A loop or stream leaves a message unprocessed. Call acknowledge() when it is processed, or wait before another attempt.",
   ),
   NO_BROKER_REACHABLE: row(
     -1,

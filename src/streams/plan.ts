@@ -2,8 +2,9 @@
 
 import type { Clock, Timers } from "../ports/clock.ts";
 import type { Entry } from "../ports/key-value-store.ts";
-import type { Dropped, OrderWarning } from "./core/batch.ts";
+import type { OrderWarning } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
+import type { KeptReason } from "./core/kept-records.ts";
 import type { InputRecord, Watermark } from "./core/time/input.ts";
 import type { OpenStep, Quiet, Stamp } from "./core/time/stamps.ts";
 import type { MarkIdle } from "./core/time/topic-input.ts";
@@ -38,8 +39,8 @@ export interface Subtopology {
   readonly upstreamTopics: readonly string[];
   /** Those of its own and upstream sources that count as input for `closeAfterIdleMs`. */
   readonly wakingTopics: readonly string[];
-  /** Whether one of its sources has `maxAheadMs`. */
-  readonly dropsFutureRecords: boolean;
+  /** The task that has a key's state, by the partitioner of its sources. */
+  partitionOf(key: Uint8Array, count: number): number;
   createProcessor(options: ProcessorOptions): Processor;
 }
 
@@ -72,6 +73,9 @@ export interface ScanRange {
   readonly limit: number;
 }
 
+/** Finds the newest right time among records of an input topic. */
+export type NewestOf = (records: readonly InputRecord[]) => Promise<number>;
+
 export interface ProcessorOptions {
   readonly partition: number;
   /** The partition count of any subtopology's source. */
@@ -88,8 +92,11 @@ export interface ProcessorOptions {
   readonly leadPauseMs?: number;
   /** The longest that a task puts off an advance of its time that changes no result. Default 0. */
   readonly deferTimeMs?: number;
-  /** A record from the future was not made to wait for its time. */
-  onOutlier?(record: InputRecord, aheadMs: number): void;
+  /**
+   * The newest time that an input topic has in any partition, or undefined while that is being looked
+   * up. It is asked only for very old records. Default: the task's own partition decides.
+   */
+  readonly newestMs?: (topic: string, newestOf: NewestOf) => number | Promise<number> | undefined;
   readonly state: StateReader;
   /** Looks up record values by record keys in one of `globalTopics`. */
   readGlobal(
@@ -112,8 +119,10 @@ export interface ProcessorOptions {
   limitOf?(topic: string): RecordLimit;
 }
 
-/** The size of the records that a topic accepts. */
+/** The records that a topic accepts. */
 export interface RecordLimit {
+  /** Known once the topic has refused a later one. */
+  readonly maxTimestamp?: number | undefined;
   /** A key and a value of this many bytes together need no check. */
   readonly safeBytes: number;
   /** Rejects unless a record with this content, and `extraBytes` more, fits once it is compressed. */
@@ -189,12 +198,15 @@ export interface Inputs {
   note(topic: string, offset: number): string;
 }
 
+/** A record that a step could not use, and that must be kept. */
 export interface Drop {
-  readonly reason: Dropped["reason"];
-  readonly step: string;
-  /** Undefined for a result that time produced, and for a held record that was set aside before. */
-  readonly record: InputRecord | undefined;
-  readonly explain: () => string;
+  readonly reason: KeptReason;
+  /** It has no topic if it stands for a result of a window or timer. */
+  readonly record: InputRecord;
+  /** Names the step, the record and the cause. */
+  readonly message: string;
+  /** Other steps have used it, and would do so again if it were sent back. */
+  readonly isPartlyProcessed: boolean;
 }
 
 /** A valid argument of `Producer.send`, for the default partitioner. */

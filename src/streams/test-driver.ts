@@ -3,11 +3,11 @@
 import { systemTimers } from "../adapters/system/system-timers.ts";
 import { invalidArgument } from "../client/arguments.ts";
 import { integer, optional } from "../client/shapes.ts";
-import { partitionOfKey } from "../core/base/murmur2.ts";
 import type { Topic } from "./codecs.ts";
+import type { KeptReason } from "./core/kept-records.ts";
 import type { Watermark } from "./core/time/input.ts";
 import type { OpenStep } from "./core/time/stamps.ts";
-import type { OutputRecord, Plan } from "./plan.ts";
+import type { Drop, NewestOf, OutputRecord, Plan } from "./plan.ts";
 import { compile } from "./processor/compile.ts";
 import { binaryOf } from "./processor/formats.ts";
 import { MemoryState } from "./processor/memory-state.ts";
@@ -37,6 +37,20 @@ export interface TestOutput<Key, Value> {
   readonly timestamp: number;
 }
 
+/** A record that a step could not use. */
+export interface TestKept {
+  readonly reason: KeptReason;
+  /** Names the step, the record and the cause. */
+  readonly message: string;
+  /** Empty for a result of a window or timer. */
+  readonly topic: string;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly timestamp: number;
+  /** Other steps have used it, and would do so again if it were sent back. */
+  readonly isPartlyProcessed: boolean;
+}
+
 const APPLICATION_ID = "test";
 const NAMING = new Naming(APPLICATION_ID);
 
@@ -52,8 +66,13 @@ const driverOptions = exactly<TestDriverOptions>("options", {
 
 /** Calls take effect in the order in which they are made. An error in a step stops the driver. */
 export class TestDriver {
-  /** How many records the operators have skipped: too late, with a null key or value, or past `maxAheadMs`. */
-  readonly dropped: { late: number; null: number; ahead?: number } = { late: 0, null: 0 };
+  /** The records that an application would write to its topic for kept records. */
+  readonly kept: TestKept[] = [];
+  /** How many records were kept for each reason. */
+  readonly dropped: Record<"late" | "null", number> & Partial<Record<KeptReason, number>> = {
+    late: 0,
+    null: 0,
+  };
   /** How many records have missed the table's row, the session or the timer of their own time. */
   outOfOrder = 0;
   readonly #plan: Plan;
@@ -63,6 +82,8 @@ export class TestDriver {
   readonly #readers = new Map<string, readonly MemoryTask[]>();
   readonly #unread = new Map<string, OutputRecord[]>();
   readonly #watermarks = new Map<string, Watermark[]>();
+  /** The newest time among the records that the current run began with, by topic. */
+  readonly #backlogMs = new Map<string, number>();
   readonly #signal = new AbortController().signal;
   #lastCall: Promise<unknown> = Promise.resolve();
   #lastRun: Promise<void> = Promise.resolve();
@@ -85,6 +106,7 @@ export class TestDriver {
             partition,
             tasksOf: () => partitions,
             readGlobal: (topic, keys) => this.#globals.getMany(topic, keys),
+            newestMs: (topic, newestOf) => this.#newestMs(topic, newestOf),
             collectsFailures: false,
             clock: { monotonicMs: () => this.#clockMs, wallMs: () => this.#wallMs },
             // A test may have faked `setImmediate`, and has no heartbeats to send.
@@ -145,7 +167,7 @@ export class TestDriver {
         this.#inTurn(async () => {
           const bytes = await store.encodeKey(key);
           const { state } = this.#readers.get(store.subtopology.sources[0]!.topic)![
-            this.#partitionOf(bytes)
+            store.subtopology.partitionOf(bytes, this.#partitions)
           ]!;
           const answer = await store.read(state, bytes, range);
           return (await store.decode(answer)) as Result;
@@ -187,6 +209,7 @@ export class TestDriver {
     this.#lastRun = this.#lastRun.then(async () => {
       if (this.#isPaused) return;
       this.#wallMs = Date.now() + this.#clockMs;
+      this.#backlogMs.clear();
       await this.#settle();
       for (let isBusy = true; isBusy;) {
         isBusy = false;
@@ -215,8 +238,7 @@ export class TestDriver {
         const result = await task.step(this.#watermarks, this.#signal);
         if (result === undefined) continue;
         isBusy = true;
-        for (const { reason } of result.drops)
-          this.dropped[reason] = (this.dropped[reason] ?? 0) + 1;
+        for (const drop of result.drops) this.#keep(drop);
         for (const { count } of result.outOfOrder) this.outOfOrder += count;
         this.#append(result.outputs);
         for (const record of result.outputs) {
@@ -229,27 +251,43 @@ export class TestDriver {
     }
   }
 
-  #markIdle(): boolean {
-    const seen = new Map<string, number>();
-    for (const [topic, tasks] of this.#readers) {
-      seen.set(topic, Math.max(...tasks.map(({ processor }) => processor.inputs.seenMs(topic))));
+  #keep({ record: { key, timestamp, topic, value }, ...cause }: Drop): void {
+    this.kept.push({ ...cause, topic, key, value, timestamp });
+    this.dropped[cause.reason] = (this.dropped[cause.reason] ?? 0) + 1;
+  }
+
+  async #newestMs(topic: string, newestOf: NewestOf): Promise<number> {
+    if (!this.#backlogMs.has(topic)) {
+      const last = this.#readers.get(topic)!.flatMap((task) => task.lastRecords(topic));
+      this.#backlogMs.set(topic, await newestOf(last));
     }
+    return Math.max(this.#backlogMs.get(topic)!, this.#seenMs(topic));
+  }
+
+  #seenMs(topic: string): number {
+    const tasks = this.#readers.get(topic)!;
+    return Math.max(...tasks.map(({ processor }) => processor.inputs.seenMs(topic)));
+  }
+
+  #markIdle(): boolean {
+    const seen = new Map([...this.#readers.keys()].map((topic) => [topic, this.#seenMs(topic)]));
     return this.#tasks.map((task) => task.markIdle(seen)).includes(true);
   }
 
   #append(records: readonly OutputRecord[]): void {
     for (const record of records) {
       const { key, partition, topic, value } = record;
-      this.#readers.get(topic)?.[partition ?? this.#partitionOf(copy(key))]?.append(record);
+      const tasks = this.#readers.get(topic);
+      tasks?.[partition ?? this.#partitionOf(tasks[0]!, copy(key))]?.append(record);
       if (key === null || !this.#plan.globalTopics.includes(topic)) continue;
       this.#globals.apply([{ store: topic, key: copy(key)!, value: copy(value) }]);
     }
   }
 
-  #partitionOf(key: Uint8Array | null): number {
+  #partitionOf({ subtopology }: MemoryTask, key: Uint8Array | null): number {
     return key === null
       ? this.#keyless++ % this.#partitions
-      : partitionOfKey(key, this.#partitions);
+      : subtopology.partitionOf(key, this.#partitions);
   }
 }
 

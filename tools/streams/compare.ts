@@ -37,6 +37,11 @@ export function differenceOf(
   return undefined;
 }
 
+/** The input has null values and keys without rows, but no record that is late or misplaced. */
+export function isUnexpected(reason: string): boolean {
+  return reason !== "null" && reason !== "unmatched";
+}
+
 /** The table that a list of updates leaves. */
 export function rowsOf(updates: readonly Entry[]): Map<string, number> {
   const rows = new Map<string, number>();

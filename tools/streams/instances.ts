@@ -7,7 +7,6 @@ import type { Case, Value } from "./case.ts";
 import { type Application, applicationOf } from "./topology.ts";
 
 export const ATTEMPTS_TOPIC = "attempts";
-export const LATE_TOPIC = "late";
 
 const NUMBERS = { key: library.codecs.string, value: library.codecs.json<number>() };
 
@@ -61,7 +60,6 @@ export function startInstances(
         fetch,
         logger: { debug: ignore, info: ignore, warn: log, error: log },
         sessionTimeoutMs: 6_000,
-        lateRecords: { topic: LATE_TOPIC },
       });
       running.set(`worker${instance}`, { app, topology, nodes });
       signal.addEventListener("abort", () => app.close());

@@ -8,15 +8,17 @@ import {
   type Simulation,
   simulate,
 } from "../../src/simulation/index.ts";
+import { keptTopicOf } from "../../src/streams/core/kept-records.ts";
 import { batchResults, type Expected } from "./batch.ts";
 import { type Case, GLOBAL_ROWS, type Input, scheduleOf, sortOf } from "./case.ts";
-import { differenceOf, rowsOf } from "./compare.ts";
-import { ATTEMPTS_TOPIC, LATE_TOPIC, startInstances } from "./instances.ts";
+import { differenceOf, isUnexpected, rowsOf } from "./compare.ts";
+import { ATTEMPTS_TOPIC, startInstances } from "./instances.ts";
 import { GLOBAL_TOPIC, RESULTS_TOPIC, recordOf } from "./topology.ts";
 
 /** After the faults, the results are incomplete if they have not grown for this long. */
 const STALL_MS = 40_000;
 const POLL_MS = 2_000;
+const KEPT = keptTopicOf("app");
 
 /** Rejects if the committed results or the tables differ from the batch computation's. */
 export async function checkOnBrokers(given: Case, { hasFaults = true } = {}): Promise<SeedResult> {
@@ -30,7 +32,7 @@ export async function checkOnBrokers(given: Case, { hasFaults = true } = {}): Pr
       faults: hasFaults ? ["brokers", "network", "processes"] : [],
       topics: [
         ...sources.map(({ name }) => ({ name, partitions })),
-        ...[GLOBAL_TOPIC, RESULTS_TOPIC, ATTEMPTS_TOPIC, LATE_TOPIC].map((name) => ({
+        ...[GLOBAL_TOPIC, RESULTS_TOPIC, ATTEMPTS_TOPIC, KEPT].map((name) => ({
           name,
           partitions: 1,
         })),
@@ -82,8 +84,10 @@ async function run(
     length = results.length;
     difference = differenceOf(given, expected, results);
   }
-  const late = await sim.records(LATE_TOPIC);
-  assert(late.length === 0, `${late.length} records were dropped as late; ${difference}`);
+  const reasons = (await sim.records(KEPT))
+    .map(({ headers }) => String(headers.find(({ key }) => key === "ottla.dlq.error.name")?.value))
+    .filter(isUnexpected);
+  assert(reasons.length === 0, `${reasons.length} records were kept as ${reasons[0]}; ${difference}`);
   assert(difference === undefined, difference);
 
   for (const step of given.steps) {

@@ -12,7 +12,7 @@ import {
   scheduleOf,
   upstreamOf,
 } from "./case.ts";
-import { differenceOf } from "./compare.ts";
+import { differenceOf, isUnexpected } from "./compare.ts";
 import { applicationOf, GLOBAL_TOPIC, RESULTS_TOPIC, recordOf } from "./topology.ts";
 
 const { codecs, TestDriver, topic } = library;
@@ -54,8 +54,8 @@ export async function checkOnDriver(given: Case): Promise<void> {
   const results = (await driver.read(topic(RESULTS_TOPIC, TEXT))).map(({ value }) =>
     JSON.parse(value!),
   );
-  if (driver.dropped.late > 0)
-    throw new Error(`${driver.dropped.late} records were dropped as late`);
+  const kept = driver.kept.filter(({ reason }) => isUnexpected(reason));
+  if (kept.length > 0) throw new Error(`${kept.length} records were kept: ${kept[0]!.message}`);
   const difference = differenceOf(given, batchResults(given), results);
   if (difference !== undefined) throw new Error(difference);
 }

@@ -4,6 +4,7 @@
  * `interleave` restores the order that passing one record at a time, depth first, would give.
  */
 
+import type { KeptReason } from "./kept-records.ts";
 import type { Binary, Row } from "./rows.ts";
 import type { InputRecord } from "./time/input.ts";
 import type { Moment } from "./time/task-clock.ts";
@@ -30,12 +31,16 @@ export interface Event extends Keyed, Moment {
   readonly record?: InputRecord;
 }
 
+/** A step could not use an event. */
 export interface Dropped {
-  readonly event: Pick<Event, "id" | "input" | "isTimed" | "timestamp">;
-  readonly reason: "late" | "null" | "ahead";
+  /** A source has no event yet. */
+  readonly event: Pick<Event, "id" | "input" | "isTimed" | "timestamp"> & Partial<Event>;
+  readonly reason: KeptReason;
   readonly step: number;
   /** For a late event, the step's time. */
   readonly timeMs: number | undefined;
+  /** The step has used the event in part, such as in another window. */
+  readonly isPartial: boolean;
 }
 
 /** A record was processed, but not against the row, session or timer of its own time. */
@@ -117,8 +122,8 @@ export class Batch {
       : Object.assign(input, { record });
   }
 
-  drop(event: Dropped["event"], reason: Dropped["reason"], timeMs?: number): void {
-    this.dropped.push({ event, reason, step: this.#step, timeMs });
+  drop(event: Dropped["event"], reason: KeptReason, timeMs?: number, isPartial = false): void {
+    this.dropped.push({ event, reason, step: this.#step, timeMs, isPartial });
   }
 
   reportOrder(event: Event, reason: OutOfOrder["reason"], count = 1): void {

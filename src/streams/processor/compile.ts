@@ -5,8 +5,8 @@ import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { outletId } from "../core/time/stamps.ts";
 import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
-import { FutureRecord } from "./drops.ts";
 import { GRAPHS, type GraphTopic, isSource, STEPS, type Step } from "./graph.ts";
+import { KeyPlacement } from "./key-placement.ts";
 import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
 import { holdsResults } from "./quiet-time.ts";
@@ -24,10 +24,9 @@ export function compile(topology: object, applicationId: string): Plan {
   }
   const naming = new Naming(applicationId);
   const timing = new Timing(graph);
-  const future = new FutureRecord();
   const queryable = new Map<unknown, QueryableStore>();
   const subtopologies = graph.subtopologies().map((steps) => {
-    const subtopology = subtopologyOf(steps, naming, timing, future);
+    const subtopology = subtopologyOf(steps, naming, timing);
     for (const step of steps) {
       if (step.kind !== "stateful" || !step.store.isQueryable) continue;
       const store = queryableStore(step, subtopology, naming);
@@ -47,12 +46,7 @@ export function compile(topology: object, applicationId: string): Plan {
   };
 }
 
-function subtopologyOf(
-  steps: readonly Step[],
-  naming: Naming,
-  timing: Timing,
-  future: FutureRecord,
-): Subtopology {
+function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): Subtopology {
   const planned = (topics: readonly GraphTopic[]): PlannedTopic[] =>
     [...new Map(topics.map((each) => [naming.topic(each), each.isRepartition === true]))].map(
       ([topic, isRepartition]) => ({ topic, isRepartition }),
@@ -62,6 +56,7 @@ function subtopologyOf(
     ...steps.flatMap(({ store }) => store?.name ?? []),
     ...timing.sinkStores(steps),
   ].map((name) => ({ name, changelogTopic: naming.changelog({ name }) }));
+  const placement = new KeyPlacement(steps);
   for (const { topic } of sources) checkTopicName(topic);
   for (const { changelogTopic } of stores) checkTopicName(changelogTopic);
   return {
@@ -79,7 +74,7 @@ function subtopologyOf(
     ),
     wakingTopics: timing.wakingSources(steps).map((step) => naming.topic(step.source)),
     upstreamTopics: timing.upstreamSources(steps).map((step) => naming.topic(step.source)),
-    dropsFutureRecords: steps.some((step) => step.time?.maxAheadMs !== undefined),
-    createProcessor: (options) => new TaskProcessor(steps, naming, timing, options, future),
+    partitionOf: (key, count) => placement.partitionOf(key, count),
+    createProcessor: (options) => new TaskProcessor(steps, naming, timing, options, placement),
   };
 }

@@ -1,10 +1,10 @@
-/** Says which record a step has dropped or processed out of order, and why. */
-import { toOttlaError } from "../../core/model/errors.ts";
-import type { Dropped, OrderWarning, OutOfOrder } from "../core/batch.ts";
+/** Says which records the steps could not use or have processed out of order, and why. */
+import type { Dropped, Event, OrderWarning, OutOfOrder } from "../core/batch.ts";
 import type { Taken } from "../core/time/input-merge.ts";
-import type { Drop } from "../plan.ts";
-import { keyName, recordName, recordOf } from "./failures.ts";
-import { type Step, stepTitle } from "./graph.ts";
+import type { Drop, InputRecord } from "../plan.ts";
+import { keyName, recordName, recordOf, timedRecord } from "./failures.ts";
+import { reachable, type Step, stepTitle, streamInputsOf } from "./graph.ts";
+import type { Timing } from "./timing.ts";
 
 const ORDER_PROBLEMS: Readonly<Record<OutOfOrder["reason"], string>> = {
   "newer-row":
@@ -24,52 +24,91 @@ export function orderWarningOf({ count, event, reason }: OutOfOrder, by: Step): 
   return { count, reason, step, explain };
 }
 
-/** Remembers the record that is furthest in the future. It can make records late in all tasks of an instance. */
-export class FutureRecord {
-  #wallMs = Infinity;
-  #timeMs = -Infinity;
-  #name = "";
-
-  observe(taken: readonly Taken[], wallMs: number): void {
-    this.#wallMs = Math.floor(wallMs);
-    for (const { entry } of taken) {
-      if (entry.timeMs <= wallMs || entry.timeMs <= this.#timeMs) continue;
-      this.#timeMs = entry.timeMs;
-      this.#name = recordName(entry.record);
-    }
-  }
-
-  /** Undefined unless this event time is in the future. */
-  adviceAt(timeMs: number): string | undefined {
-    if (timeMs <= this.#wallMs) return undefined;
-    const cause = this.#timeMs < timeMs ? "" : `, and ${this.#name} has the time ${this.#timeMs}`;
-    return `event time is ${timeMs - this.#wallMs} ms ahead of the clock${cause}; maxAheadMs on the source sets records from the future aside`;
-  }
+export interface FinishedBatch {
+  readonly taken: readonly Taken[];
+  /** What each step has emitted. */
+  readonly events: ReadonlyMap<Step, readonly Event[]>;
+  /** Of the whole graph. */
+  readonly steps: readonly Step[];
+  readonly timing: Timing;
+  readonly partition: number;
 }
 
-export function dropOf(
-  { event, reason, timeMs }: Dropped,
-  by: Step,
-  taken: readonly Taken[],
-  future: FutureRecord,
-): Drop {
-  const record = event.isTimed ? undefined : recordOf(event, taken);
-  const step = stepTitle(by);
-  const why = (): string => {
-    if (reason === "ahead") return toOttlaError(taken[event.input]!.entry.refusal!.error).message;
-    if (reason === "null")
-      return "it needs a key and a value, and one is null; filter such records out first";
-    const advice = future.adviceAt(timeMs ?? 0) ?? "a larger graceMs or idleAfterMs accepts more";
-    return `it is late, with the timestamp ${event.timestamp} at event time ${timeMs}; ${advice}`;
+/** Returns each record to keep once, in the order of the input, with the first step that refused it. */
+export function dropsOf(dropped: readonly Dropped[], batch: FinishedBatch): Drop[] {
+  if (dropped.length === 0) return [];
+  const { partition, steps, taken } = batch;
+  const used = usedInputs(dropped, batch);
+  const drops = new Map<InputRecord | Dropped["event"], Drop>();
+  for (const each of dropped.toSorted((one, other) => one.event.input - other.event.input)) {
+    const { event, reason } = each;
+    if (reason === "null" && isDeletion(event, batch)) continue;
+    const { isTimed } = event;
+    const record = isTimed ? timedRecord(event, partition) : recordOf(event, taken);
+    const subject = isTimed ? firstWithValue(event) : record;
+    if (drops.has(subject)) continue;
+    const step = steps[each.step]!;
+    const message = `the step ${stepTitle(step)} could not use ${recordName(record)}: ${whyOf(each, step, taken)}`;
+    // Other steps had a held record in an earlier batch.
+    const isPartlyProcessed = !isTimed && (used.has(event.input) || wasHeld(event));
+    drops.set(subject, { reason, record, message, isPartlyProcessed });
+  }
+  return [...drops.values()];
+}
+
+/** The inputs of the batch that have reached a store or a topic. */
+function usedInputs(dropped: readonly Dropped[], { events }: FinishedBatch): Set<number> {
+  const used = new Set<number>();
+  const byStep = Map.groupBy(dropped, ({ step }) => step);
+  for (const [step, emitted] of events) {
+    if (step.store === undefined && step.sink === undefined) continue;
+    const whole = byStep.get(step.id)?.filter(({ isPartial }) => !isPartial);
+    const refused = new Set(whole?.map(({ event }) => event));
+    // A join emits for a late record too, if partners are left.
+    for (const list of [emitted, ...step.inputs.map((input) => events.get(input)!)])
+      for (const event of list) if (!event.isTimed && !refused.has(event)) used.add(event.input);
+  }
+  return used;
+}
+
+/** A table's deletion is no input for an aggregate or a join, and nothing is lost without it. */
+function isDeletion({ cause, step: id, value }: Dropped["event"], batch: FinishedBatch): boolean {
+  if (value !== null) return false;
+  const step = batch.steps[id!]!;
+  if (cause !== undefined) return isTable(step) || isDeletion(cause, batch);
+  // After a keyBy or a wait, only the graph tells where a null can come from.
+  const before = (each: Step): readonly Step[] => {
+    const writer = batch.timing.writerOf(each);
+    return writer ? [writer] : streamInputsOf(each);
   };
-  const what = (): string =>
-    record
-      ? recordName(record)
-      : `a window's or timer's result for the key ${keyName(event.id ?? "")}`;
-  return {
-    reason,
-    step,
-    record,
-    explain: () => `the step ${step} dropped ${what()}: ${why()}`,
-  };
+  return reachable(before(step), before).some(isTable);
+}
+
+function isTable({ store }: Step): boolean {
+  return store?.isQueryable === true && store.findWindows === undefined;
+}
+
+function wasHeld({ cause, record }: Dropped["event"]): boolean {
+  return record !== undefined || (cause !== undefined && wasHeld(cause));
+}
+
+/** The branches that pass on a timed result unchanged have this event in common. */
+function firstWithValue(event: Dropped["event"]): Dropped["event"] {
+  const { cause } = event;
+  return cause?.isTimed && cause.value === event.value ? firstWithValue(cause) : event;
+}
+
+function whyOf({ event, reason, timeMs }: Dropped, step: Step, taken: readonly Taken[]): string {
+  const refusal = step.source && taken[event.input]!.entry.refusal;
+  if (refusal && "why" in refusal) return refusal.why;
+  if (reason === "null") return "it needs a key and a value, and one is null";
+  if (reason === "unmatched")
+    return "the table has no row for it; to drop such records on purpose, use leftJoin and filter";
+  if (reason === "wrong-time")
+    return `its time ${event.timestamp} is further ahead than the output topic's message.timestamp.after.max.ms allows`;
+  const advice =
+    step.label === "process"
+      ? "the timer that it sets was due more than a minute ago"
+      : "a larger graceMs or idleAfterMs accepts more";
+  return `it is late, with the timestamp ${event.timestamp} at event time ${timeMs}; ${advice}`;
 }

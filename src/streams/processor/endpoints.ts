@@ -35,9 +35,10 @@ export function source(step: SourceStep, naming: Naming, input: () => BatchInput
         const { record, refusal } = entry;
         if (record.topic !== topic || lane instanceof HeldLane) continue;
         const { headers, value: bytes } = record;
-        const timestamp = from.isRepartition ? record.timestamp : (entry.timestamp ?? entry.timeMs);
-        if (refusal?.isAhead) {
-          batch.drop({ id: null, input: index, isTimed: false, timestamp }, "ahead");
+        const timestamp = from.isRepartition ? record.timestamp : entry.timeMs;
+        if (refusal !== undefined && refusal.reason !== "failed") {
+          if (refusal.reason !== "redriven")
+            batch.drop({ id: null, input: index, isTimed: false, timestamp }, refusal.reason);
           continue;
         }
         try {
@@ -72,7 +73,12 @@ export function sink(
   const formats = naming.topicFormats(to);
   return {
     *run(batch, [events = []]): Steps {
+      const maxTimestamp = limit?.maxTimestamp ?? Infinity;
       for (const event of events) {
+        if (event.timestamp > maxTimestamp) {
+          batch.drop(event, "wrong-time");
+          continue;
+        }
         try {
           let key: unknown = event.key === null ? null : formats.key.serialize(event.key);
           if (isPromiseLike(key) || event.value === null) key = yield key;

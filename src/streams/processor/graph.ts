@@ -15,6 +15,7 @@ import type { GlobalRows, TableView } from "../core/operators/tables.ts";
 import type { Binary } from "../core/rows.ts";
 import type { JoinHistory } from "../core/table-history.ts";
 import type { StepTime } from "../core/time/task-clock.ts";
+import type { SourcePartitioner } from "../topology/types.ts";
 import type { AsyncHost } from "./map-async.ts";
 
 export interface GraphTopic extends Topic<unknown, unknown> {
@@ -54,6 +55,8 @@ export interface TaskParts extends AsyncHost {
 export interface SourceTime {
   readonly timestamp?: Mapper | undefined;
   readonly maxAheadMs?: number | undefined;
+  readonly maxBehindMs?: number | undefined;
+  readonly partitioner?: SourcePartitioner | undefined;
 }
 
 interface SourceFields {

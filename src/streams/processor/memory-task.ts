@@ -10,6 +10,7 @@ import type {
   Subtopology,
 } from "../plan.ts";
 import { MemoryState } from "./memory-state.ts";
+import { LAST_RECORDS } from "./record-times.ts";
 
 const READ_RECORDS = 2_000;
 
@@ -50,6 +51,10 @@ export class MemoryTask {
       value: copy(value),
       headers: headers.map((header) => ({ key: header.key, value: copy(header.value) })),
     });
+  }
+
+  lastRecords(topic: string): InputRecord[] {
+    return this.#logs.get(topic)!.records.slice(-LAST_RECORDS);
   }
 
   /** Runs and commits one batch, if there is one. All tasks share `watermarks`, by repartition topic. */

@@ -10,18 +10,18 @@ export interface Formats {
 }
 
 export class Naming {
-  readonly #applicationId: string;
+  readonly applicationId: string;
 
   constructor(applicationId: string) {
-    this.#applicationId = applicationId;
+    this.applicationId = applicationId;
   }
 
   topic({ name, isRepartition }: GraphTopic): string {
-    return isRepartition ? `${this.#applicationId}-${name}-repartition` : name;
+    return isRepartition ? `${this.applicationId}-${name}-repartition` : name;
   }
 
   changelog({ name }: Pick<GraphStore, "name">): string {
-    return `${this.#applicationId}-${name}-changelog`;
+    return `${this.applicationId}-${name}-changelog`;
   }
 
   topicFormats(topic: GraphTopic): Formats {

@@ -1,25 +1,35 @@
 /** Finds the event time of an input topic's records, which the merge needs before any step runs. */
 
 import { describeValue } from "../../client/arguments.ts";
-import { OttlaError } from "../../core/model/errors.ts";
+import { REDRIVEN_FOR_HEADER } from "../core/kept-records.ts";
 import type { Steps } from "../core/operator.ts";
-import { type Entry, type InputRecord, NO_TIME } from "../core/time/input.ts";
+import { type Entry, type InputRecord, NO_TIME, refused } from "../core/time/input.ts";
 import { binaryOf } from "./formats.ts";
 import type { SourceTime } from "./graph.ts";
 import type { Formats } from "./naming.ts";
 import type { TimeSlice } from "./time-slice.ts";
 
+const MAX_AHEAD_MS = 60_000;
+/** Ten years. */
+export const MAX_BEHIND_MS = 3_653 * 86_400_000;
+/** How many of each partition's last records show the newest time of a topic. */
+export const LAST_RECORDS = 100;
+
 export function* timedEntries(
   records: readonly InputRecord[],
-  { maxAheadMs = Infinity, timestamp: extract }: SourceTime,
+  { maxAheadMs = MAX_AHEAD_MS, timestamp: extract }: SourceTime,
   formats: Formats,
   wallMs: number,
+  applicationId: string,
   slice?: TimeSlice,
 ): Steps<Entry[]> {
   const entries: Entry[] = [];
   for (const record of records) {
     if (slice?.admits(record) === false) break;
-    let isAhead = false;
+    if (record.headers.length > 0 && isRedrivenForAnother(record, applicationId)) {
+      entries.push(refused(record, { reason: "redriven" }));
+      continue;
+    }
     try {
       let timeMs: unknown = record.timestamp;
       if (extract !== undefined) {
@@ -29,21 +39,42 @@ export function* timedEntries(
         const value = record.value && (yield formats.value.deserialize(record.value, context));
         timeMs = extract(value ?? null, { key, timestamp });
       }
-      if (typeof timeMs !== "number" || timeMs < 0 || !Number.isSafeInteger(timeMs)) {
-        const message = `the timestamp is ${describeValue(timeMs)}; expected 0 to 2^53 - 1, in whole ms`;
-        throw new OttlaError("INVALID_RECORD", message);
-      }
       // A backlog is judged as of the time at which it was written.
       const nowMs = extract && record.timestamp > 0 ? Math.min(wallMs, record.timestamp) : wallMs;
-      isAhead = timeMs > nowMs + maxAheadMs;
-      if (isAhead) {
-        const message = `the timestamp ${timeMs} is ${timeMs - nowMs} ms ahead of the clock, and maxAheadMs is ${maxAheadMs}`;
-        throw new OttlaError("INVALID_RECORD", message);
-      }
-      entries.push({ record, timeMs });
+      if (typeof timeMs !== "number" || timeMs < 0 || !Number.isSafeInteger(timeMs)) {
+        const why = `its time is ${describeValue(timeMs)}; expected 0 to 2^53 - 1, in whole ms`;
+        entries.push(refused(record, { reason: "wrong-time", why }));
+      } else if (timeMs > nowMs + maxAheadMs) {
+        const clock = nowMs < wallMs ? "the record's own timestamp" : "the clock";
+        const why = `its time ${timeMs} is ${timeMs - nowMs} ms ahead of ${clock}, and maxAheadMs is ${maxAheadMs}`;
+        entries.push(refused(record, { reason: "wrong-time", why }));
+      } else entries.push({ record, timeMs });
     } catch (error) {
-      entries.push({ record, timeMs: NO_TIME, refusal: { error, isAhead } });
+      entries.push(refused(record, { reason: "failed", error }));
     }
   }
   return entries;
+}
+
+export function newestOf(entries: readonly Entry[]): number {
+  return entries.reduce((newestMs, { timeMs }) => Math.max(newestMs, timeMs), NO_TIME);
+}
+
+export function isBefore({ timeMs }: Entry, limitMs: number): boolean {
+  return timeMs < limitMs && timeMs !== NO_TIME;
+}
+
+/** Refuses the entries that are more than `maxBehindMs` before the newest time of their topic. */
+export function refuseOld(entries: Entry[], newestMs: number, maxBehindMs: number): void {
+  for (let at = 0; at < entries.length; at++) {
+    const entry = entries[at]!;
+    if (!isBefore(entry, newestMs - maxBehindMs)) continue;
+    const why = `its time ${entry.timeMs} is ${newestMs - entry.timeMs} ms before the newest of its topic, and maxBehindMs is ${maxBehindMs}`;
+    entries[at] = refused(entry.record, { reason: "wrong-time", why });
+  }
+}
+
+function isRedrivenForAnother({ headers }: InputRecord, applicationId: string): boolean {
+  const header = headers.findLast(({ key }) => key === REDRIVEN_FOR_HEADER);
+  return header !== undefined && String(header.value) !== applicationId;
 }

@@ -1,10 +1,10 @@
 /** A task's input queues and clocks, and the progress that it passes on. */
 
 import { HeldInput } from "../core/held/held-input.ts";
+import type { Steps } from "../core/operator.ts";
 import type { HistoryReader } from "../core/table-history.ts";
 import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/time/input.ts";
 import { InputMerge, type Taken } from "../core/time/input-merge.ts";
-import { Outliers } from "../core/time/outliers.ts";
 import { heldBytesOf, RepartitionInput } from "../core/time/repartition-input.ts";
 import { decodeNote, encodeNote, outletId } from "../core/time/stamps.ts";
 import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
@@ -12,8 +12,9 @@ import { type MarkIdle, TopicInput } from "../core/time/topic-input.ts";
 import type { AwaitedInput, Inputs, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
 import { isTableSource, type LookupStep, type SourceStep, type Step } from "./graph.ts";
+import type { KeyPlacement } from "./key-placement.ts";
 import type { Naming } from "./naming.ts";
-import { timedEntries } from "./record-times.ts";
+import { isBefore, MAX_BEHIND_MS, newestOf, refuseOld, timedEntries } from "./record-times.ts";
 import { TimeSlice } from "./time-slice.ts";
 import type { Timing } from "./timing.ts";
 
@@ -26,8 +27,8 @@ interface TaskSource {
   readonly clock: TaskClock;
   /** The clock's time when the input's offset was committed. */
   readonly notedMs: number;
-  /** Undefined if a record from the future waits for its time. */
-  readonly outliers: Outliers | undefined;
+  /** Infinite where an old time can harm nothing. */
+  readonly maxBehindMs: number;
   /** The topics whose largest times an idle input gives way to. */
   readonly linked: readonly { readonly topic: string; readonly isOwn: boolean }[];
   /** See `Timing.pendingForMs`. */
@@ -48,6 +49,7 @@ export class TaskInputs implements Inputs {
   readonly #naming: Naming;
   readonly #timing: Timing;
   readonly #options: ProcessorOptions;
+  readonly #placement: KeyPlacement;
   readonly #isOrdered: boolean;
   readonly #clocks = new Map<string, TaskClock>();
   readonly #sources = new Map<string, TaskSource>();
@@ -59,7 +61,14 @@ export class TaskInputs implements Inputs {
   #hasNews = false;
   #lead = { records: 0, throughMs: NO_TIME, untilMs: -Infinity };
 
-  constructor(steps: readonly Step[], naming: Naming, timing: Timing, options: ProcessorOptions) {
+  constructor(
+    steps: readonly Step[],
+    naming: Naming,
+    timing: Timing,
+    options: ProcessorOptions,
+    placement: KeyPlacement,
+  ) {
+    this.#placement = placement;
     this.#naming = naming;
     this.#timing = timing;
     this.#options = options;
@@ -194,7 +203,9 @@ export class TaskInputs implements Inputs {
   async add(topic: string, records: readonly InputRecord[]): Promise<number> {
     const { input } = this.#sources.get(topic)!;
     if (input instanceof TopicInput)
-      return await this.#time(topic, records, (entries) => input.add(entries));
+      return await this.#time(topic, records, (entries, wallMs) =>
+        this.#queue(input, entries, wallMs),
+      );
     const { seenMs } = input;
     input.add(records);
     this.#hasNews ||= this.#isOrdered && input.seenMs > seenMs;
@@ -204,7 +215,10 @@ export class TaskInputs implements Inputs {
   async preview(topic: string, records: readonly InputRecord[]): Promise<void> {
     const input = this.#sources.get(topic)!.input as TopicInput;
     // A slice may end early, and the last records usually have the largest times.
-    await this.#time(topic, records.toReversed(), (entries) => input.preview(entries));
+    await this.#time(topic, records.toReversed(), function* (entries) {
+      yield input.preview(entries);
+      return entries.length;
+    });
   }
 
   pendingOffset(topic: string): number | undefined {
@@ -237,7 +251,7 @@ export class TaskInputs implements Inputs {
   ): MarkIdle | undefined {
     const source = this.#sources.get(topic)!;
     const { clock, input, linked } = source;
-    if (!this.#isOrdered || !(input instanceof TopicInput) || input.next() !== undefined)
+    if (!this.#isOrdered || !(input instanceof TopicInput) || input.hasTimedRecord)
       return undefined;
     const largest = (topics: typeof linked): number =>
       Math.max(NO_TIME, ...topics.map((each) => seen.get(each.topic) ?? NO_TIME));
@@ -345,34 +359,52 @@ export class TaskInputs implements Inputs {
   #time(
     topic: string,
     records: readonly InputRecord[],
-    use: (entries: Entry[]) => void,
+    use: (entries: Entry[], wallMs: number) => Steps<number>,
   ): Promise<number> {
     const { input, linked, step } = this.#sources.get(topic)!;
     const formats = this.#naming.topicFormats(step.source);
     const wallMs = Math.floor(this.#options.clock.wallMs());
-    const apply = (entries: Entry[]): void => {
-      const { seenMs } = input;
-      use(this.#placed(topic, entries, wallMs));
-      this.#hasNews ||= linked.length > 0 && input.seenMs > seenMs;
-    };
     const { addLimit } = this.#options;
+    const { applicationId } = this.#naming;
     const slice = addLimit && step.time.timestamp && new TimeSlice(this.#options, addLimit);
-    function* steps(): Generator<unknown, number, unknown> {
-      const entries = yield* timedEntries(records, step.time, formats, wallMs, slice);
-      apply(entries);
-      return entries.length;
+    function* steps(inputs: TaskInputs): Steps<number> {
+      const entries = yield* timedEntries(
+        records,
+        step.time,
+        formats,
+        wallMs,
+        applicationId,
+        slice,
+      );
+      const { seenMs } = input;
+      const count = yield* use(entries, wallMs);
+      inputs.#hasNews ||= linked.length > 0 && input.seenMs > seenMs;
+      return count;
     }
-    return slice ? slice.watch(drive(steps())) : drive(steps());
+    return slice ? slice.watch(drive(steps(this))) : drive(steps(this));
   }
 
-  #placed(topic: string, entries: Entry[], wallMs: number): Entry[] {
-    const { clock, outliers } = this.#sources.get(topic)!;
-    if (outliers === undefined) return entries;
-    const placed = outliers.place(entries, clock.endMs, wallMs);
-    const outlier = placed.find(({ timestamp }) => timestamp !== undefined);
-    if (outlier !== undefined)
-      this.#options.onOutlier?.(outlier.record, outlier.timestamp! - wallMs);
-    return placed;
+  /** Returns how many entries it has queued: none while the topic's newest time is being looked up. */
+  *#queue(input: TopicInput, entries: Entry[], wallMs: number): Steps<number> {
+    const { topic } = input;
+    const { maxBehindMs } = this.#sources.get(topic)!;
+    const { newestMs, tasksOf } = this.#options;
+    // No time is too old unless it is that far behind the clock, so ordinary input asks nothing.
+    if (maxBehindMs < wallMs && entries.some((entry) => isBefore(entry, wallMs - maxBehindMs))) {
+      const othersMs = newestMs ? yield newestMs(topic, (last) => this.#newestOf(topic, last)) : 0;
+      if (othersMs === undefined) return 0;
+      const knownMs = Math.max(othersMs as number, input.seenMs, newestOf(entries));
+      refuseOld(entries, Math.min(knownMs, wallMs), maxBehindMs);
+    }
+    this.#placement.check(topic, entries, tasksOf(topic));
+    input.add(entries);
+    return entries.length;
+  }
+
+  async #newestOf(topic: string, records: readonly InputRecord[]): Promise<number> {
+    return await this.#time(topic, records.toReversed(), function* (entries) {
+      return (yield newestOf(entries)) as number;
+    });
   }
 
   #source(step: SourceStep): TaskSource {
@@ -398,14 +430,14 @@ export class TaskInputs implements Inputs {
       topic: this.#naming.topic(each.source),
       isOwn: timing.timelineOf(each) === clock.timeline,
     }));
-    const keepsPlace = step.time.maxAheadMs === undefined && timing.onlyOrders(step);
-    const outliers = keepsPlace ? new Outliers(isTableSource(step)) : undefined;
+    const needsRightPast =
+      timing.usesTime(step) || (timing.onlyOrders(step) && !isTableSource(step));
     return {
       step,
       input,
       clock,
       notedMs: clockMs,
-      outliers,
+      maxBehindMs: needsRightPast ? (step.time.maxBehindMs ?? MAX_BEHIND_MS) : Infinity,
       linked,
       pendingForMs: timing.pendingForMs(step),
     };

@@ -30,13 +30,14 @@ import { BatchMeter, keepsUpdates } from "./batch-meter.ts";
 import { BufferedRows } from "./buffered-rows.ts";
 import { CheckedState } from "./checked-state.ts";
 import { drive } from "./drive.ts";
-import { dropOf, type FutureRecord, orderWarningOf } from "./drops.ts";
+import { dropsOf, orderWarningOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
 import { explain, isSetupError, recordName, recordOf, timedName, timedRecord } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import type { StatefulStep, Step, TaskParts } from "./graph.ts";
 import { HeldEvents } from "./held/held-events.ts";
 import { internalCodec } from "./internal-codec.ts";
+import type { KeyPlacement } from "./key-placement.ts";
 import type { Naming } from "./naming.ts";
 import { QuietTime } from "./quiet-time.ts";
 import { TaskInputs } from "./task-inputs.ts";
@@ -49,7 +50,7 @@ export class TaskProcessor implements Processor {
   readonly inputs: TaskInputs;
   readonly #options: ProcessorOptions;
   readonly #timing: Timing;
-  readonly #future: FutureRecord;
+  readonly #placement: KeyPlacement;
   readonly #size: BatchSize;
   readonly #pace: Pace;
   readonly #meter: BatchMeter;
@@ -74,12 +75,12 @@ export class TaskProcessor implements Processor {
     naming: Naming,
     timing: Timing,
     options: ProcessorOptions,
-    future: FutureRecord,
+    placement: KeyPlacement,
   ) {
-    this.#future = future;
+    this.#placement = placement;
     this.#options = options;
     this.#timing = timing;
-    this.inputs = new TaskInputs(steps, naming, timing, options);
+    this.inputs = new TaskInputs(steps, naming, timing, options, placement);
     this.#size = options.batchSize ?? new BatchSize();
     this.#pace = new Pace(options);
     this.#meter = new BatchMeter(options, this.#pace);
@@ -116,6 +117,7 @@ export class TaskProcessor implements Processor {
   }
 
   get hasWork(): boolean {
+    if (this.#placement.failure !== undefined) return true;
     if (this.#options.clock.monotonicMs() < this.#deferredUntilMs) return this.inputs.hasDueWork;
     if (this.inputs.hasWork || this.#hasBacklog()) return true;
     return this.#quiet.hasWork && this.#isCaughtUp();
@@ -156,7 +158,8 @@ export class TaskProcessor implements Processor {
   }
 
   async process(signal: AbortSignal): Promise<BatchResult> {
-    const { clock, collectsFailures } = this.#options;
+    const { collectsFailures, partition } = this.#options;
+    if (this.#placement.failure !== undefined) throw this.#placement.failure;
     if (this.#pace.isSpent()) await this.#pace.next();
     this.#trimCache();
     this.#deferredUntilMs = -Infinity;
@@ -166,7 +169,7 @@ export class TaskProcessor implements Processor {
     if (signal.aborted) throw abortedError(signal);
     const records = taken.map(({ entry }) => entry.record);
     this.#size.started(records);
-    this.#isQuietBatch = !this.inputs.hasAdvanced() && !records.some(isInput);
+    this.#isQuietBatch = !this.inputs.hasAdvanced() && !taken.some(isInput);
     const errors = new Map<InputRecord, { input: number; error: unknown }>();
     const timedErrors = new Map<Culprit, BatchResult["failures"][number]>();
     const { steps } = [...this.#operators.keys()][0]!.graph;
@@ -189,10 +192,10 @@ export class TaskProcessor implements Processor {
     });
     this.#input = { taken, signal, fail: batch.fail };
     await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced()));
-    const outputs = await this.#run(batch, signal);
-    this.#future.observe(taken, clock.wallMs());
+    const events = new Map<Step, readonly Event[]>();
+    const outputs = await this.#run(batch, events, signal);
     const outOfOrder = batch.outOfOrder.map((each) => orderWarningOf(each, steps[each.step]!));
-    const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken, this.#future));
+    const drops = dropsOf(batch.dropped, { taken, events, steps, timing: this.#timing, partition });
     const failures = [...errors]
       .sort(([, one], [, other]) => one.input - other.input)
       .map(([record, { error }]) => ({ record, error }))
@@ -208,7 +211,7 @@ export class TaskProcessor implements Processor {
     this.#quiet.finish({
       hadInput:
         this.inputs.hasAdvanced(this.#waking) ||
-        records.some((record) => this.#waking.includes(record.topic) && isInput(record)),
+        taken.some((each) => this.#waking.includes(each.entry.record.topic) && isInput(each)),
       isApplied: batch.idleMs > 0,
     });
     this.inputs.finish(this.#hasBacklog());
@@ -234,8 +237,11 @@ export class TaskProcessor implements Processor {
     return taken;
   }
 
-  async #run(batch: Batch, signal: AbortSignal): Promise<OutputRecord[]> {
-    const events = new Map<Step, readonly Event[]>();
+  async #run(
+    batch: Batch,
+    events: Map<Step, readonly Event[]>,
+    signal: AbortSignal,
+  ): Promise<OutputRecord[]> {
     const check = (): Promise<void> | undefined => this.#meter.check(signal);
     const sent: (readonly Event[])[] = [];
     for (const [step, operator] of this.#operators) {
@@ -400,6 +406,6 @@ export class TaskProcessor implements Processor {
 }
 
 /** A held result of a window or timer has no topic. */
-function isInput(record: InputRecord): boolean {
-  return record.topic !== "" && !isQuietResult(record);
+function isInput({ entry: { record, refusal } }: Taken): boolean {
+  return refusal === undefined && record.topic !== "" && !isQuietResult(record);
 }

@@ -1,6 +1,6 @@
 /**
  * A wall clock that is not behind the cluster time. By a machine's clock that is behind, every new
- * record lies in the future, and `maxAheadMs` would drop them all.
+ * record lies in the future, and `maxAheadMs` would refuse them all.
  */
 import type { Admin } from "../../client/admin/admin.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -13,15 +13,22 @@ export class CheckedClock implements Clock {
   /** The cluster time at which the monotonic clock was 0. */
   #originMs = -Infinity;
   #dueMs = -Infinity;
+  #hasAnswer = false;
 
   constructor(machine: Clock, admin: Admin) {
     this.#machine = machine;
     this.#admin = admin;
   }
 
-  async refresh(signal?: AbortSignal): Promise<void> {
+  /** Call it before the first `wallMs`. */
+  async prepare(signal: AbortSignal): Promise<void> {
+    if (!this.#hasAnswer) await this.#refresh(signal);
+  }
+
+  async #refresh(signal?: AbortSignal): Promise<void> {
     this.#dueMs = this.monotonicMs() + REFRESH_MS;
     const clusterMs = await this.#admin.clusterTime({ signal });
+    this.#hasAnswer = true;
     if (clusterMs !== undefined) this.#originMs = clusterMs - this.monotonicMs();
   }
 
@@ -31,7 +38,7 @@ export class CheckedClock implements Clock {
 
   wallMs(): number {
     // The monotonic clock can drift too. If no broker answers, the last reading stays in use.
-    if (this.monotonicMs() >= this.#dueMs) this.refresh().catch(() => undefined);
+    if (this.monotonicMs() >= this.#dueMs) this.#refresh().catch(() => undefined);
     return Math.max(this.#machine.wallMs(), this.#originMs + this.monotonicMs());
   }
 }

@@ -14,7 +14,8 @@ import { CommitInterval } from "./core/commit-interval.ts";
 import { TaskAssignor, TIME_STORE } from "./core/task-assignor.ts";
 import { GroupProgress } from "./group-progress.ts";
 import { Idleness } from "./idleness.ts";
-import { KeyPlacement } from "./key-placement.ts";
+import { NewestTimes } from "./newest-times.ts";
+import { RecordKeeper } from "./record-keeper.ts";
 import { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { GlobalCopy } from "./state/global-copy.ts";
@@ -51,7 +52,8 @@ export class Instance {
       | "limits"
       | "feed"
       | "newState"
-      | "placement"
+      | "keeper"
+      | "newest"
       | "readGlobal"
       | "runsAll"
       | "subtopologies"
@@ -118,7 +120,12 @@ export class Instance {
       },
       batchSizes: new Map(),
       limits: new RecordLimits(clients.environment, settings.compressionType),
-      placement: new KeyPlacement(clients),
+      keeper: new RecordKeeper(clients, settings),
+      newest: new NewestTimes(
+        clients,
+        (topic) => this.#seenMs(topic),
+        () => feed.change.notify(),
+      ),
       warnings: new TimeWarnings(clients),
       tasksOf: (name) =>
         parts.topics.tasksOf(
@@ -242,6 +249,14 @@ export class Instance {
     );
   }
 
+  #seenMs(topic: string): number {
+    const own = this.tasks
+      .all()
+      .filter(({ inputs }) => inputs.some((input) => input.topic === topic))
+      .map(({ processor }) => processor?.inputs.seenMs(topic) ?? -1);
+    return Math.max(this.#progress.seen.get(topic) ?? -1, ...own);
+  }
+
   #hasGlobals(): boolean {
     return [...this.#globals.values()].every(({ isReady }) => isReady);
   }
@@ -273,7 +288,8 @@ export class Instance {
       try {
         return await loop.run();
       } catch (error) {
-        if (!parts.limits.learn(error)) throw error;
+        if (!parts.limits.learn(error) && !parts.keeper.wasDeleted(error))
+          throw parts.keeper.explain(error);
       }
     }
   }

@@ -5,12 +5,12 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import type { TopicPartition } from "../../client/consumer/types.ts";
 import type { InputRecord } from "../plan.ts";
+import { LAST_RECORDS } from "../processor/record-times.ts";
 import type { Clients } from "./clients.ts";
 
 export const QUESTION_TIMEOUT_MS = 5_000;
 /** The other brokers that are asked for the leader. One answer suffices. */
 const WITNESSES = 2;
-const LAST_RECORDS = 100;
 const POLL_MS = 20;
 
 /** The high watermarks. One is undefined if another broker knows a newer leader than the one that answered. */
@@ -59,7 +59,13 @@ export async function isCurrentLeader(
 /** Reads a few records from the end of an input, apart from its task. There may be none. */
 export async function lastRecords(
   { environment, feed }: Clients,
-  { lastStableOffset: end, partition, position = 0, topic, topicId }: PartitionState,
+  {
+    lastStableOffset: end,
+    partition,
+    position = 0,
+    topic,
+    topicId,
+  }: Pick<PartitionState, "lastStableOffset" | "partition" | "position" | "topic" | "topicId">,
   signal: AbortSignal,
 ): Promise<readonly InputRecord[]> {
   // A global table is reading the same topic.

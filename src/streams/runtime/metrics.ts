@@ -1,6 +1,7 @@
 /** An instance's Prometheus metrics, which are read from its status at each scrape. */
 import type { MetricsOptions } from "../../client/observability/options.ts";
-import type { StreamsStatus } from "./status.ts";
+import { KEPT_REASONS } from "../core/kept-records.ts";
+import { DROP_COUNTS, type StreamsStatus } from "./status.ts";
 
 type Labels = Readonly<Record<string, string | number>>;
 
@@ -86,13 +87,9 @@ export const STREAMS_METRICS: Readonly<Record<string, Definition>> = {
   },
   ottla_streams_dropped_records_total: {
     type: "Counter",
-    help: "Records that an operator skipped, by reason: late, null or ahead.",
+    help: "Records that a step could not use and that were kept, by reason: late, wrong-time, null, unmatched or wrong-partition.",
     labels: ["reason"],
-    read: ({ records }) => [
-      [records.droppedLate, { reason: "late" }],
-      [records.droppedNull, { reason: "null" }],
-      [records.droppedAhead, { reason: "ahead" }],
-    ],
+    read: ({ records }) => KEPT_REASONS.map((reason) => [records[DROP_COUNTS[reason]], { reason }]),
   },
   ottla_streams_out_of_order_records_total: {
     type: "Counter",

@@ -9,6 +9,8 @@ import {
 } from "../../client/options.ts";
 import { TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../../client/topic-name.ts";
 import { COMPRESSIONS, type Compression } from "../../core/model/compression.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { keptTopicOf } from "../core/kept-records.ts";
 
 export type ConnectionOptions = Omit<ClientOptions, "openTelemetry">;
 
@@ -42,8 +44,6 @@ export interface StreamsOptions extends ConnectionOptions {
    * the application.
    */
   readonly deadLetter?: { readonly topic: string } | undefined;
-  /** An existing topic for records that are late, or ahead by more than `maxAheadMs`. Default: they are only logged and counted. */
-  readonly lateRecords?: { readonly topic: string } | undefined;
   /**
    * How long records wait for an input partition that gets no records, in ms. Raise it if producers
    * can fall behind each other by more than this and the grace period. Default 500.
@@ -88,7 +88,6 @@ export interface Settings {
   readonly fetch: QueryFetch;
   readonly queryTimeoutMs: number;
   readonly deadLetterTopic: string | undefined;
-  readonly lateTopic: string | undefined;
   readonly idleAfterMs: number;
   readonly stoppedWriterTimeoutMs: number;
   readonly commitIntervalMs: number;
@@ -111,7 +110,6 @@ const STREAMS_KEYS: KnownKeys<StreamsOptions> = {
   fetch: true,
   queryTimeoutMs: true,
   deadLetter: true,
-  lateRecords: true,
   idleAfterMs: true,
   stoppedWriterTimeoutMs: true,
   commitIntervalMs: true,
@@ -130,6 +128,10 @@ export function checkGlobalTableOptions(options: GlobalTableOptions): void {
 
 /** Checks and completes the options. Throws INVALID_ARGUMENT. */
 export function streamsSettings(options: StreamsOptions): Settings {
+  if ((options as { lateRecords?: unknown } | undefined)?.lateRecords !== undefined) {
+    const message = `lateRecords is no longer an option; remove it, and read late records from the topic ${keptTopicOf(options.applicationId)}, which the application creates`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "lateRecords" });
+  }
   checkOptions(options, { call: "new Streams()", scope: "admin", known: STREAMS_KEYS });
   const { advertisedUrl, applicationId, replicationFactor, stateDir } = options;
   checkApplicationId(applicationId);
@@ -158,7 +160,6 @@ export function streamsSettings(options: StreamsOptions): Settings {
     fetch: options.fetch ?? ((url, init) => fetch(url, init)),
     queryTimeoutMs: duration("queryTimeoutMs", 30_000, 1),
     deadLetterTopic: topicOption("deadLetter", options.deadLetter),
-    lateTopic: topicOption("lateRecords", options.lateRecords),
     idleAfterMs: duration("idleAfterMs", 500, 0),
     stoppedWriterTimeoutMs: duration("stoppedWriterTimeoutMs", 300_000, 0),
     commitIntervalMs: duration("commitIntervalMs", 100, 0),

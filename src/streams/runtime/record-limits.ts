@@ -1,5 +1,5 @@
 /**
- * The largest record of each topic that an instance writes. A limit is learned from the broker's
+ * The largest record and the latest timestamp of each topic that an instance writes. A limit is learned from the broker's
  * refusal, because an application needs no right to read the settings of its outputs. The repeated
  * transaction then finds the input that is to blame.
  */
@@ -18,6 +18,8 @@ const FRAME_BYTES = BATCH_HEADER_BYTES + 32;
 const COMPRESSION_MARGIN = 1.01;
 /** A limit is then forgotten, because it may have been raised. */
 const KEEP_MS = 60_000;
+/** A producer's error starts with the partition, and `outOfRange` writes the rest. */
+const TIMESTAMP_REFUSAL = /^([\w.-]+)-\d+: .*timestamp\.after\.max\.ms allows at most (\d+)/;
 
 interface Learned {
   readonly key: string;
@@ -32,6 +34,10 @@ export class RecordLimits {
   readonly #environment: Environment;
   readonly #compression: Compression;
   readonly #learned = new Map<string, readonly Learned[]>();
+  readonly #timestamps = new Map<
+    string,
+    { readonly maxTimestamp: number; readonly atMs: number }
+  >();
 
   constructor(environment: Environment, compression: Compression) {
     this.#environment = environment;
@@ -40,7 +46,13 @@ export class RecordLimits {
 
   of(topic: string): RecordLimit {
     const learned = this.#learned;
+    const timestamps = this.#timestamps;
+    const { clock } = this.#environment;
     return {
+      get maxTimestamp(): number | undefined {
+        const known = timestamps.get(topic);
+        return known && known.maxTimestamp + clock.monotonicMs() - known.atMs;
+      },
       get safeBytes(): number {
         const limits = learned.size === 0 ? undefined : learned.get(topic);
         const least = limits ? Math.min(...limits.map(({ bytes }) => bytes)) : LIMITS.batchBytes;
@@ -55,7 +67,7 @@ export class RecordLimits {
     const outer = toOttlaError(error);
     const { message } = outer.code === "TRANSACTION_ABORTED" ? toOttlaError(outer.cause) : outer;
     const refusal = sizeRefusalIn(message);
-    if (refusal === undefined) return false;
+    if (refusal === undefined) return this.#learnTimestamp(message);
     const { allowedBytes: bytes, key, topic } = refusal;
     const limits = this.#learned.get(topic) ?? [];
     const known = limits.find((each) => each.key === key);
@@ -73,6 +85,17 @@ export class RecordLimits {
     for (const [topic, limits] of this.#learned) {
       if (limits.every(({ atMs }) => nowMs - atMs > KEEP_MS)) this.#learned.delete(topic);
     }
+    for (const [topic, { atMs }] of this.#timestamps)
+      if (nowMs - atMs > KEEP_MS) this.#timestamps.delete(topic);
+  }
+
+  /** A second refusal is not about a result, because no result above the limit is sent. */
+  #learnTimestamp(message: string): boolean {
+    const [, topic, allowed] = TIMESTAMP_REFUSAL.exec(message) ?? [];
+    if (topic === undefined || this.#timestamps.has(topic)) return false;
+    const atMs = this.#environment.clock.monotonicMs();
+    this.#timestamps.set(topic, { maxTimestamp: Number(allowed), atMs });
+    return true;
   }
 
   async #check(topic: string, content: Uint8Array, extraBytes: number): Promise<void> {

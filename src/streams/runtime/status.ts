@@ -1,4 +1,5 @@
 /** What `Streams.status` returns. */
+import type { KeptReason } from "../core/kept-records.ts";
 import type { AwaitedInput } from "../plan.ts";
 
 export interface TaskStatus {
@@ -17,16 +18,28 @@ export interface TaskStatus {
 /** Records in this instance's committed transactions. */
 export interface RecordCounts {
   processed: number;
-  /** Their window had closed, or a join could no longer give all their pairs. */
+  /** Kept, because their window had closed, their timer was overdue, or a join could no longer give all their pairs. */
   droppedLate: number;
-  /** An operator needed their key or value, and it was null. */
+  /** Kept, because their time was invalid, or beyond `maxAheadMs` or `maxBehindMs`. */
+  droppedWrongTime: number;
+  /** Kept, because a step needed their key or value, and it was null. */
   droppedNull: number;
-  /** Their time was more than `maxAheadMs` ahead of the clock. */
-  droppedAhead: number;
+  /** Kept, because a `join` found no row for them in its table. */
+  droppedUnmatched: number;
+  /** Kept, because their key belongs in another partition of a joined topic. */
+  droppedWrongPartition: number;
   /** They were processed, but not against the table's row, the session or the timer of their own time. */
   outOfOrder: number;
   deadLetters: number;
 }
+
+export const DROP_COUNTS: Readonly<Record<KeptReason, keyof RecordCounts>> = {
+  late: "droppedLate",
+  "wrong-time": "droppedWrongTime",
+  null: "droppedNull",
+  unmatched: "droppedUnmatched",
+  "wrong-partition": "droppedWrongPartition",
+};
 
 /** A task that is to move to this instance. Its owner runs it until it is restored here. */
 export interface WarmUpStatus {
@@ -58,8 +71,10 @@ export function noCounts(): RecordCounts {
   return {
     processed: 0,
     droppedLate: 0,
+    droppedWrongTime: 0,
     droppedNull: 0,
-    droppedAhead: 0,
+    droppedUnmatched: 0,
+    droppedWrongPartition: 0,
     outOfOrder: 0,
     deadLetters: 0,
   };

@@ -4,13 +4,13 @@ import type { CommitOffsetMessage } from "../../client/cluster/messages.ts";
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import { deadLetterOf } from "../../client/consumer/dead-letters.ts";
 import type { Intake, Output } from "../../client/consumer/transaction-loop.ts";
-import { OttlaError } from "../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { OversizedBatch } from "../core/batch-size.ts";
 import type { BatchResult, OutputRecord } from "../plan.ts";
 import { explain, recordName } from "../processor/failures.ts";
 import { isTooLargeFor } from "./record-limits.ts";
-import { noCounts, type RecordCounts } from "./status.ts";
+import { DROP_COUNTS, noCounts, type RecordCounts } from "./status.ts";
 import type { Task, TaskParts } from "./task.ts";
 import type { Tasks } from "./tasks.ts";
 
@@ -21,7 +21,6 @@ const IN_FLIGHT_BATCHES = 32;
 /** The share of the transaction's timeout for its batches. The rest is for the commit. */
 const DEADLINE_SHARE = 0.8;
 const REPEATING = "repeating a transaction in smaller batches";
-const DROP_COUNTS = { late: "droppedLate", null: "droppedNull", ahead: "droppedAhead" } as const;
 
 export class TaskIntake implements Intake<Task> {
   readonly #parts: TaskParts;
@@ -36,6 +35,7 @@ export class TaskIntake implements Intake<Task> {
   #startMs: number | undefined;
   #processingMs = 0;
   #hasAbandoned = false;
+  #mayKeep = false;
 
   constructor(parts: TaskParts, tasks: Tasks, totals: RecordCounts, end: AbortSignal) {
     this.#parts = parts;
@@ -76,6 +76,7 @@ export class TaskIntake implements Intake<Task> {
       // The timer cannot fire during a synchronous call.
       if (this.#elapsedMs() >= limitMs) this.#deadline.abort();
       signal.throwIfAborted();
+      if (result?.drops.length && !this.#mayKeep) await this.#prepareKeeping(output);
       if (result !== undefined) this.#send(result, output);
     } catch (cause) {
       if (signal.aborted) this.#abandon(task, output, `did not finish within ${limitMs} ms`);
@@ -154,9 +155,21 @@ export class TaskIntake implements Intake<Task> {
     output.fail(new OttlaError("REQUEST_TIMED_OUT", reason));
   }
 
+  /** An outage only aborts the transaction. */
+  async #prepareKeeping(output: Output): Promise<void> {
+    try {
+      await this.#parts.keeper.prepare(this.#deadline.signal);
+      this.#mayKeep = true;
+    } catch (cause) {
+      const { message, retriable } = toOttlaError(cause);
+      if (!retriable && !this.#deadline.signal.aborted) throw cause;
+      output.fail(new OttlaError("TRANSACTION_ABORTABLE", message, { cause }));
+    }
+  }
+
   /** The commit waits for the sends, and the transaction reports their failures. */
   #send({ drops, failures, outOfOrder, outputs, processed }: BatchResult, output: Output): void {
-    const { applicationId: group, deadLetterTopic, lateTopic } = this.#parts.settings;
+    const { applicationId: group, deadLetterTopic } = this.#parts.settings;
     const byTopic = new Map<string, OutputRecord[]>();
     for (const record of outputs) {
       const records = byTopic.get(record.topic);
@@ -178,22 +191,10 @@ export class TaskIntake implements Intake<Task> {
       this.#counts.outOfOrder += warning.count;
       this.#parts.warnings.onOutOfOrder(warning);
     }
-    // Several steps or windows can drop the same record.
-    const setAside = new Set<unknown>();
+    if (drops.length > 0) sends.push(this.#parts.keeper.send(drops, output));
     for (const drop of drops) {
-      const { explain, reason, record } = drop;
-      this.#counts[DROP_COUNTS[reason]]++;
-      this.#parts.warnings.onDropped(drop);
-      if (
-        lateTopic === undefined ||
-        reason === "null" ||
-        record === undefined ||
-        setAside.has(record)
-      )
-        continue;
-      setAside.add(record);
-      const error = { name: reason, message: explain() };
-      sends.push(output.send(deadLetterOf(lateTopic, record, { group, error, attempts: 1 })));
+      this.#counts[DROP_COUNTS[drop.reason]]++;
+      this.#parts.warnings.onKept(drop, group);
     }
     // The acknowledgements hold an object for each record, which must not be kept.
     this.#sends.push(Promise.allSettled(sends).then(() => undefined));

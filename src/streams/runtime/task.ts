@@ -26,8 +26,9 @@ import { isStateless, timeNoteOf, withInputNotes } from "./core/commit-notes.ts"
 import type { Committed } from "./core/continuity.ts";
 import { startNote, withoutStarts } from "./core/starts.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
-import type { KeyPlacement } from "./key-placement.ts";
+import type { NewestTimes } from "./newest-times.ts";
 import type { Settings } from "./options.ts";
+import type { RecordKeeper } from "./record-keeper.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { restoreTask } from "./state/restore-task.ts";
@@ -53,7 +54,8 @@ export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGloba
   readonly subtopologies: readonly Subtopology[];
   readonly newState: (subtopology: Subtopology, partition: number) => TaskState;
   readonly warnings: TimeWarnings;
-  readonly placement: KeyPlacement;
+  readonly keeper: RecordKeeper;
+  readonly newest: NewestTimes;
   readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
   readonly batchSizes: Map<string, BatchSize>;
@@ -427,7 +429,7 @@ export class Task {
   }
 
   async #fillInput(input: PartitionState, processor: Processor): Promise<void> {
-    const { feed, topics } = this.#parts;
+    const { feed } = this.#parts;
     const { inputs } = processor;
     const { topic } = input;
     while (this.isRunning && this.#processor === processor && !input.failed) {
@@ -454,8 +456,6 @@ export class Task {
       const records = await feed.take(input, QUEUE_RECORDS);
       if (records[0] === undefined) continue;
       if (!this.#offsets.has(topic)) this.#offsets.set(topic, records[0].offset);
-      if (this.subtopology.stores.length > 0 && !topics.isInternal(topic))
-        this.#parts.placement.check(records, topics.tasksOf(this.subtopology));
       if (marks === undefined) await this.#add(processor, topic, records);
       else if (this.#processor === processor) this.#untimed.set(topic, records);
     }
@@ -505,10 +505,9 @@ export class Task {
     await this.#storing;
     const failure = this.inputs.find(({ failed }) => failed)?.lastError;
     if (failure !== undefined) await this.#doubt(explained(failure), signal);
-    const checked = this.subtopology.dropsFutureRecords ? clients.checkedClock : undefined;
     for (;;) {
       try {
-        if (checked) await clients.retrying(signal, () => checked.refresh(signal));
+        await clients.retrying(signal, () => clients.checkedClock.prepare(signal));
         await clients.retrying(signal, () => this.#restore(signal));
         break;
       } catch (thrown) {
@@ -523,7 +522,7 @@ export class Task {
       writersOf: (topic) => this.marks.get(topic)?.latest?.watermarks.length,
       keepsOffsetOrder: this.#parts.hasOldPeer,
       committed: this.#noted,
-      onOutlier: (record, aheadMs) => this.#parts.warnings.onOutlier(record, aheadMs),
+      newestMs: (topic, newestOf) => this.#parts.newest.of(topic, newestOf, signal),
       heldBytes: heldBytesOf(
         feed.driver.core.states().filter(({ topic }) => topic.endsWith("-repartition")).length,
       ),
@@ -538,7 +537,7 @@ export class Task {
       addLimit: { timeoutMs: 2 * settings.transactionTimeoutMs, signal },
       alert: (code, fields, message) => clients.alertOnce(code, fields, message),
       collectsFailures: settings.deadLetterTopic !== undefined,
-      clock: checked ?? clients.environment.clock,
+      clock: clients.checkedClock,
       timers: clients.environment.timers,
     });
     this.wake();

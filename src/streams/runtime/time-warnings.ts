@@ -1,8 +1,7 @@
-/** Warns of dropped records and of tasks that keep waiting, at a limited rate. */
+/** Warns of kept records and of tasks that keep waiting, at a limited rate. */
 
 import type { OrderWarning } from "../core/batch.ts";
-import type { AwaitedInput, Drop, InputRecord } from "../plan.ts";
-import { recordName } from "../processor/failures.ts";
+import type { AwaitedInput, Drop } from "../plan.ts";
 import type { Clients } from "./clients.ts";
 import type { Backlog } from "./core/writer-progress.ts";
 
@@ -20,11 +19,12 @@ export class TimeWarnings {
     this.#clients = clients;
   }
 
-  onDropped({ explain, reason, step }: Drop): void {
-    const count = this.#admit(`${reason} ${step}`);
+  onKept({ message, reason }: Drop, applicationId: string): void {
+    const count = this.#admit(`kept ${reason}`);
     if (count === 0) return;
-    const more = count > 1 ? ` (and ${count - 1} more since the last warning)` : "";
-    this.#clients.alert("OTTLA_STREAMS_DROPPED", { step, reason, count }, explain() + more);
+    const what = count > 1 ? `${count} records were` : "a record was";
+    const text = `${what} kept as "${reason}": ${message}; to see them, run "ottla streams kept ${applicationId}"`;
+    this.#clients.alert("OTTLA_STREAMS_KEPT_RECORDS", { reason, count }, text);
   }
 
   onOutOfOrder({ explain, reason, step }: OrderWarning): void {
@@ -38,7 +38,7 @@ export class TimeWarnings {
       upstreamTask === null
         ? `${topic}, which is unreachable, has an open transaction, keeps getting older timestamps, or comes from an application that is behind`
         : `upstream task ${upstreamTask} of ${topic}, which is stopped, restoring or behind`;
-    const message = `a record of ${task} has waited ${Math.round(waitedMs / 1_000)} s for ${cause}; a timestamp in the future has the same effect, which maxAheadMs prevents from then on`;
+    const message = `a record of ${task} has waited ${Math.round(waitedMs / 1_000)} s for ${cause}`;
     this.#clients.alert("OTTLA_STREAMS_WAITING", { task, topic, upstreamTask }, message);
   }
 
@@ -48,7 +48,7 @@ export class TimeWarnings {
     waitedMs: number,
   ): void {
     if (waitedMs < WAIT_MS || this.#admit(`writer ${input}`) === 0) return;
-    const message = `${input} is not idle, because the application ${applicationId} leads to it and has been behind on ${topic}-${partition} for ${Math.round(waitedMs / 1_000)} s; ${WRITER_REMEDY}; if it waits for a timestamp in the future, give it maxAheadMs`;
+    const message = `${input} is not idle, because the application ${applicationId} leads to it and has been behind on ${topic}-${partition} for ${Math.round(waitedMs / 1_000)} s; ${WRITER_REMEDY}`;
     this.#clients.alert("OTTLA_STREAMS_WAITING", { topic: input, applicationId }, message);
   }
 
@@ -56,12 +56,6 @@ export class TimeWarnings {
     const message = `no longer waiting for the application ${applicationId}, which leads to ${input} and has made no progress on ${topic}-${partition} for stoppedWriterTimeoutMs, so its results can be late; ${WRITER_REMEDY}`;
     const fields = { topic: input, applicationId, offset };
     this.#clients.alertOnce("OTTLA_STREAMS_WRITER_STOPPED", fields, message);
-  }
-
-  onOutlier(record: InputRecord, aheadMs: number): void {
-    if (this.#admit(`outlier ${record.topic}`) === 0) return;
-    const message = `${recordName(record)} is ${aheadMs} ms ahead of the clock, and is processed without waiting for that time; maxAheadMs sets such records aside, or allows them if it is large`;
-    this.#clients.alert("OTTLA_STREAMS_FUTURE", { topic: record.topic, aheadMs }, message);
   }
 
   /** Returns the number of occurrences to report now, or 0. */

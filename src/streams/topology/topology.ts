@@ -6,11 +6,23 @@ import { callback, duration, exactly, graphTopic } from "./arguments.ts";
 import { GlobalTableBuilder, StreamBuilder, TableBuilder } from "./builders.ts";
 import { mermaid } from "./mermaid.ts";
 import { tableStep } from "./stateful-steps.ts";
-import type { GlobalTableSource, SourceOptions, Stream, Table } from "./types.ts";
+import type {
+  GlobalTableSource,
+  SourceOptions,
+  SourcePartitioner,
+  Stream,
+  Table,
+} from "./types.ts";
 
 const sourceOptions = exactly<SourceTime>("options", {
   timestamp: optional(callback),
   maxAheadMs: optional(duration),
+  maxBehindMs: optional(duration),
+  partitioner: optional((value, field) => {
+    if (value === "murmur2" || value === "crc32" || typeof value === "function")
+      return value as SourcePartitioner;
+    throw invalidArgument(field, value, '"murmur2", "crc32" or a function');
+  }),
 });
 
 /** Describes what an application computes. `Streams` runs it on a cluster, and `TestDriver` without. */

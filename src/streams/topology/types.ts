@@ -1,4 +1,5 @@
 /** The streams and tables of a topology, as an application sees them. */
+import type { PartitionerFunction } from "../../client/producer/core/partitioner.ts";
 import type { Codec, Codecs, Topic } from "../codecs.ts";
 import type { RecordInfo, Windowed } from "../core/operator.ts";
 import type { ProcessContext, ProcessResult } from "../core/operators/process.ts";
@@ -27,7 +28,7 @@ export interface Stream<Key, Value> {
     selector: Mapper<Key, Value, NoInfer<NewKey> | null>,
     codecs: Codecs<NewKey, Value>,
   ): Stream<NewKey, Value>;
-  /** Skips records with a null key or value. If `add` returns null, the key's row is deleted. */
+  /** A record with a null key or value goes to the kept records. If `add` returns null, the key's row is deleted. */
   aggregate<Result>(
     name: string,
     options: AggregateOptions<Key, NonNullable<Value>, Result>,
@@ -35,7 +36,7 @@ export interface Stream<Key, Value> {
   count(name: string): Table<Key, number>;
   window(options: TimeWindowOptions): TimeWindowedStream<Key, Value>;
   window(options: SessionWindowOptions): SessionWindowedStream<Key, Value>;
-  /** Emits a result for each partner that a record has in a table or in another stream. */
+  /** Emits a result for each partner in a table or in another stream. A record without a table's row goes to the kept records. */
   readonly join: Join<Key, NonNullable<Value>, never>;
   /** Like `join`, but a record without a partner is joined with null. */
   readonly leftJoin: Join<Key, NonNullable<Value>, null>;
@@ -130,11 +131,18 @@ export interface WindowedTable<Key, Value, Update = Value>
   final(): Stream<Key, Windowed<Value>>;
 }
 
+/** "murmur2" is the default of Ottla's SDK and Kafka's Java client, and "crc32" that of librdkafka. */
+export type SourcePartitioner = "murmur2" | "crc32" | PartitionerFunction;
+
 export interface SourceOptions<Key, Value> {
   /** Returns a record's event time, in whole ms since the Unix epoch. A tombstone's value is null. Default: its timestamp. */
   readonly timestamp?: ((value: Value, info: RecordInfo<Key | null>) => number) | undefined;
-  /** A record whose time is further ahead of the wall clock is treated as a late one. Default: no limit. */
+  /** A time is wrong if it is further ahead of the clock, or of its record's own timestamp. Default 60,000. */
   readonly maxAheadMs?: number | undefined;
+  /** A time is wrong if it is further behind the newest time in its topic. Default: ten years. */
+  readonly maxBehindMs?: number | undefined;
+  /** The partitioner that the topic is written with, for joins and queries. Default "murmur2". */
+  readonly partitioner?: SourcePartitioner | undefined;
 }
 
 export interface MapAsyncOptions {

@@ -48,6 +48,8 @@ const NO_TIMER = -1;
 const MAX_PERIODS = 1_000;
 /** One watermark of a backlog can span days. */
 const MAX_LINKED_PERIODS = 1_000_000;
+/** A record is late if it sets a timer that is overdue by more, as each report of a slow clock would. */
+const MAX_OVERDUE_MS = 60_000;
 /** Precedes a state's bytes, which may be empty. */
 const HAS_STATE = "s";
 
@@ -118,12 +120,18 @@ export class Process implements Operator {
       // After a step that holds results back, a record can be ahead of the time.
       while ((this.#timerOf(id) ?? Infinity) <= Math.max(this.#time.nowMs, timestamp))
         yield* this.#fire(batch, event, id);
-      if (timestamp < this.#firedMs.upperBound(id)) batch.reportOrder(event, "fired-timer");
       const state = yield this.#stateOf(event);
       if (state === FAILED) continue;
       const context = { key, timestamp, state, timerMs: this.#timerOf(id) };
       const result = batch.call(event, () => this.#handlers.onRecord(event.value, context));
-      if (result === FAILED || !(yield* this.#save(event, result))) continue;
+      if (result === FAILED) continue;
+      const timerMs = result.timerMs ?? NO_TIMER;
+      if (timerMs > timestamp && timerMs < this.#time.nowMs - MAX_OVERDUE_MS) {
+        batch.drop(event, "late", this.#time.nowMs);
+        continue;
+      }
+      if (timestamp < this.#firedMs.upperBound(id)) batch.reportOrder(event, "fired-timer");
+      if (!(yield* this.#save(event, result))) continue;
       for (const value of result.emit ?? []) batch.emit(event, value);
       yield* this.#fireDue(batch, event);
     }

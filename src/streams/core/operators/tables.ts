@@ -105,8 +105,11 @@ export function streamTableJoin(
           history && event.id !== null
             ? yield* history.shared.find(event, history.time, latest, next)
             : latest;
+        if (row === undefined && !isLeftJoin) {
+          batch.drop(event, "unmatched");
+          continue;
+        }
         order.onLookup(batch, event, row);
-        if (row === undefined && !isLeftJoin) continue;
         const partner = yield row === undefined ? null : table.value.read(row.data, event);
         if (partner === FAILED) continue;
         const value = batch.call(event, () => joiner(event.value, partner));
@@ -170,7 +173,10 @@ export function globalJoin(table: GlobalRows, keyOf: Mapper, rule: JoinRule): Op
       const rows = yield* table.read([...new Set(ids.values())].filter((id) => id !== null));
       for (const [event, id] of ids) {
         const data = id === null ? undefined : rows.get(id);
-        if (data === undefined && !rule.isLeftJoin) continue;
+        if (data === undefined && !rule.isLeftJoin) {
+          batch.drop(event, "unmatched");
+          continue;
+        }
         try {
           const partner = yield data === undefined ? null : table.value.decode(data);
           batch.emit(event, rule.joiner(event.value, partner));

@@ -113,7 +113,7 @@ export class TimeWindowAggregate implements Operator {
       for (; startMs <= event.timestamp; startMs += advanceMs) {
         const key = keys[next++]!;
         if (startMs < openMs) {
-          batch.drop(event, "late", this.#time.nowMs);
+          batch.drop(event, "late", this.#time.nowMs, openMs <= event.timestamp);
           continue;
         }
         const row = rows.get(key);

@@ -18,10 +18,18 @@ export interface Entry {
   readonly record: InputRecord;
   /** Decides the record's place in the merge. */
   readonly timeMs: number;
-  /** The record's event time, if its place is not decided by it. */
-  readonly timestamp?: number;
-  /** Why the record has no usable time. */
-  readonly refusal?: { readonly error: unknown; readonly isAhead: boolean };
+  /** Why no step gets the record. It then has no time. */
+  readonly refusal?: Refusal;
+}
+
+export type Refusal =
+  | { readonly reason: "failed"; readonly error: unknown }
+  | { readonly reason: "wrong-time" | "wrong-partition"; readonly why: string }
+  /** It was sent back for another application, so this one has processed it before. */
+  | { readonly reason: "redriven" };
+
+export function refused(record: InputRecord, refusal: Refusal): Entry {
+  return { record, timeMs: NO_TIME, refusal };
 }
 
 /** Nothing more is expected at or below these times. */

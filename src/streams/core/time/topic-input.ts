@@ -30,7 +30,9 @@ export class TopicInput implements Input {
   #newestMs = NO_TIME;
   #lastMs = NO_TIME;
   #additions = 0;
+  /** Counts the records that do not keep the input from being idle. */
   #oldRows = 0;
+  #lastTimedOffset = -1;
   #read = NO_WATERMARK;
   #passed: Demand | undefined;
 
@@ -44,11 +46,20 @@ export class TopicInput implements Input {
     return this.#lane.head?.record.offset;
   }
 
+  /** Whether a record that has a time is queued. */
+  get hasTimedRecord(): boolean {
+    return (this.pendingOffset ?? Infinity) <= this.#lastTimedOffset;
+  }
+
   add(entries: readonly Entry[]): void {
     const beforeMs = this.#lastMs;
     for (const entry of entries) {
       this.#lane.push(entry);
-      if (entry.timeMs === NO_TIME) continue;
+      if (entry.timeMs === NO_TIME) {
+        this.#oldRows++;
+        continue;
+      }
+      this.#lastTimedOffset = entry.record.offset;
       this.#lastMs = entry.timeMs;
       // A table that keeps getting rows with old times must not hold its stream back for good.
       if ((this.#isLookup || entry.timeMs === 0) && entry.timeMs <= this.#newestMs) {

@@ -122,7 +122,7 @@ export class HeldEvents {
     return passing;
   }
 
-  /** Ends a batch. Returns its rejects, without a second dead letter or late copy of any record. */
+  /** Ends a batch. Returns its rejects, without a second dead letter or kept copy of any record. */
   *finish(all: Rejects): Steps<Rejects> {
     const copies = this.#copies;
     const namesOf = (): string[] =>
@@ -140,11 +140,7 @@ export class HeldEvents {
     const failures = all.failures.filter(
       ({ record }) => record.topic === "" || isFirst(record, "dead"),
     );
-    const drops = all.drops.map((drop) =>
-      drop.record && drop.reason !== "null" && !isFirst(drop.record, "late")
-        ? { ...drop, record: undefined }
-        : drop,
-    );
+    const drops = all.drops.filter(({ record }) => record.topic === "" || isFirst(record, "late"));
     // Events keep the order in which they would have reached their steps.
     const early = this.#early.flat();
     this.#early = [];

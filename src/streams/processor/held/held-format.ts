@@ -21,11 +21,11 @@ export interface HeldEvent extends Pick<Event, "id" | "isTimed" | "timestamp"> {
   readonly side: number;
   readonly key: Form;
   readonly value: Form;
-  /** For errors, dead letters and late records. */
+  /** For errors, dead letters and kept records. */
   readonly record: InputRecord;
 }
 
-/** The topics that get a record at most once. */
+/** The topics that get a record at most once. "late" is that of the kept records. */
 export const COPIES = ["dead", "late"] as const;
 export type Copy = (typeof COPIES)[number];
 

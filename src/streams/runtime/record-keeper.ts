@@ -1,0 +1,88 @@
+/** Writes the records that an application cannot use to its topic for them. */
+import { deadLetterOf } from "../../client/consumer/dead-letters.ts";
+import type { Output } from "../../client/consumer/transaction-loop.ts";
+import { recordBytes } from "../../client/producer/core/producer-core.ts";
+import type { ProducerRecord } from "../../client/producer/producer.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import { RECORD_HEADERS_COUNT } from "../../core/record/record-rules.ts";
+import { KEPT_TOPIC, keptTopicOf, PARTLY_PROCESSED_HEADER } from "../core/kept-records.ts";
+import type { Drop } from "../plan.ts";
+import type { Clients } from "./clients.ts";
+import { QUESTION_TIMEOUT_MS } from "./log-ends.ts";
+import type { Settings } from "./options.ts";
+
+/** The most that the cause adds to a record. */
+const CAUSE = { bytes: 8 * 1024, headers: 16 } as const;
+const LIMIT_CONFIGS = {
+  "max.message.bytes": LIMITS.batchBytes,
+  "max.decompressed.message.bytes": LIMITS.batchBytes,
+} as const;
+
+export class RecordKeeper {
+  readonly #clients: Clients;
+  readonly #settings: Settings;
+  readonly #topic: string;
+
+  constructor(clients: Clients, settings: Settings) {
+    this.#clients = clients;
+    this.#settings = settings;
+    this.#topic = keptTopicOf(settings.applicationId);
+  }
+
+  /** Call it once in each transaction that keeps records, because anyone may have deleted the topic. */
+  async prepare(signal: AbortSignal): Promise<void> {
+    const clients = this.#clients;
+    if ((await clients.find(this.#topic, signal)) !== undefined) return;
+    const topic = {
+      name: this.#topic,
+      partitions: KEPT_TOPIC.partitions,
+      replicationFactor: this.#settings.replicationFactor,
+      configs: { ...KEPT_TOPIC.configs, ...LIMIT_CONFIGS },
+    };
+    const call = { ifNotExists: true, signal, timeoutMs: QUESTION_TIMEOUT_MS };
+    await clients.admin.createTopics([topic], call);
+  }
+
+  send(drops: readonly Drop[], output: Output): Promise<unknown> {
+    const letters = drops.map((drop) => this.#letterOf(drop));
+    return output.sendBatch(
+      this.#topic,
+      letters.map(({ headers, key, value }) => ({ key, value, headers })),
+    );
+  }
+
+  /** Whether a transaction failed because the topic was deleted meanwhile. The next one creates it. */
+  wasDeleted(thrown: unknown): boolean {
+    return this.#causeIn(thrown)?.code.startsWith("UNKNOWN_TOPIC") === true;
+  }
+
+  /** Adds the remedy to a refusal for lack of rights. */
+  explain(thrown: unknown): unknown {
+    const cause = this.#causeIn(thrown);
+    if (cause?.code !== "TOPIC_AUTHORIZATION_FAILED") return thrown;
+    const message = `cannot keep a record that the application could not use: ${cause.message}; it needs the ACLs Create and Write on the topic ${this.#topic}`;
+    return new OttlaError(cause.code, message, { cause });
+  }
+
+  #causeIn(thrown: unknown): OttlaError | undefined {
+    const outer = toOttlaError(thrown);
+    const cause = outer.code === "TRANSACTION_ABORTED" ? toOttlaError(outer.cause) : outer;
+    return cause.message.includes(this.#topic) ? cause : undefined;
+  }
+
+  #letterOf({ isPartlyProcessed, message, reason, record }: Drop): ProducerRecord {
+    const { headers, key, value } = record;
+    const fits =
+      recordBytes(key, value, headers) + CAUSE.bytes <= LIMITS.batchBytes &&
+      headers.length + CAUSE.headers <= RECORD_HEADERS_COUNT;
+    // No topic takes more. The message says where the record is, and without a topic it cannot be sent back.
+    const kept = fits ? record : { ...record, topic: "", key: null, value: null, headers: [] };
+    const error = { name: reason, message: fits ? message : `too large to copy: ${message}` };
+    const group = this.#settings.applicationId;
+    const letter = deadLetterOf(this.#topic, kept, { group, error, attempts: 1 });
+    if (!isPartlyProcessed) return letter;
+    const partly = { key: PARTLY_PROCESSED_HEADER, value: "true" };
+    return { ...letter, headers: [...(letter.headers as (typeof partly)[]), partly] };
+  }
+}

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { codecs, type Stream, Topology } from "../../src/streams/index.ts";
 import {
+  KEPT,
   numbers,
   type Stage,
   SUM,
@@ -12,7 +13,7 @@ type Numbers = Stream<string, number>;
 
 const START_MS = Date.UTC(2025, 11, 31, 23);
 const NUMBERS = { key: codecs.string, value: codecs.json<number>() };
-const COPIES = { deadLetter: { topic: "out" }, lateRecords: { topic: "out" } };
+const COPIES = { deadLetter: { topic: "out" } };
 
 /** The input has the values 9, 1, 2 and 10, each at that second. `moved` is its empty `keyBy`. */
 async function play(
@@ -44,7 +45,7 @@ const REJECTING = {
     input.window({ sizeMs: 10, graceMs: 0 }).count(name),
 };
 
-test.each(Object.entries(REJECTING))("a %s record is copied once", (_, reject) =>
+test.each(Object.entries(REJECTING))("a %s record is copied once", (kind, reject) =>
   play(
     (input, moved) => {
       reject(
@@ -60,8 +61,10 @@ test.each(Object.entries(REJECTING))("a %s record is copied once", (_, reject) =
     async (stage, topology) => {
       const running = stage.start("one", topology, COPIES);
       await stage.until(() => running.get("a"), 1_100);
-      await stage.send("out", "a", 0);
-      await stage.outputIs(1, 2, 0);
+      const name = kind === "late" ? KEPT : "out";
+      const kept = kind === "late" ? await stage.watchKept() : undefined;
+      await stage.send(name, "a", 0);
+      await stage.until(() => kept?.map(({ value }) => Number(value)) ?? stage.output, [1, 2, 0]);
     },
   ),
 );

@@ -87,7 +87,10 @@ async function run(
   const reasons = (await sim.records(KEPT))
     .map(({ headers }) => String(headers.find(({ key }) => key === "ottla.dlq.error.name")?.value))
     .filter(isUnexpected);
-  assert(reasons.length === 0, `${reasons.length} records were kept as ${reasons[0]}; ${difference}`);
+  assert(
+    reasons.length === 0,
+    `${reasons.length} records were kept as ${reasons[0]}; ${difference}`,
+  );
   assert(difference === undefined, difference);
 
   for (const step of given.steps) {

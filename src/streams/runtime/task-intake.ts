@@ -163,6 +163,7 @@ export class TaskIntake implements Intake<Task> {
     } catch (cause) {
       const { message, retriable } = toOttlaError(cause);
       if (!retriable && !this.#deadline.signal.aborted) throw cause;
+      this.#parts.clients.warn({ err: cause }, "retrying after an error");
       output.fail(new OttlaError("TRANSACTION_ABORTABLE", message, { cause }));
     }
   }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { partitionOfKey } from "../../../src/core/base/murmur2.ts";
 import {
   decodeInputNotes,
   decodeStoreNotes,
@@ -11,6 +12,10 @@ const [input, other, rates, out] = ["in", "other", "rates", "out"].map((name) =>
   topic(name, NUMBERS),
 );
 const JOIN = { name: "s", withinMs: 999, graceMs: 0, left: NUMBERS.value, right: NUMBERS.value };
+/** A key of each partition. */
+const KEYS = [0, 1, 2].map((partition) =>
+  [..."abcdefghij"].find((key) => partitionOfKey(key, 3) === partition),
+);
 
 /** Each holds the result for a record of time 0 until 1,000. */
 const STEPS = {
@@ -35,15 +40,15 @@ const STEPS = {
     }),
 };
 
-function start(build) {
+function start(build, options = {}) {
   const topology = new Topology();
-  build(topology.stream(input), topology).to(out);
+  build(topology.stream(input, options), topology).to(out);
   const driver = new TestDriver(topology, { partitions: 3 });
   return {
     driver,
     send: (partition, timestamp) =>
-      driver.send(input, { partition, key: `p${partition}`, value: 1, timestamp }),
-    keys: async () => (await driver.read(out)).map(({ key }) => key),
+      driver.send(input, { key: KEYS[partition], value: 1, timestamp }),
+    keys: async () => (await driver.read(out)).map(({ key }) => `p${KEYS.indexOf(key)}`),
   };
 }
 
@@ -64,7 +69,9 @@ describe.each(Object.entries(STEPS))("a %s", (_, step) => {
   });
 
   it("does not follow another partition into the future", async () => {
-    const { keys, send } = start((stream, topology) => step(stream, {}, topology));
+    const { keys, send } = start((stream, topology) => step(stream, {}, topology), {
+      maxAheadMs: 9e15,
+    });
     await send(0, Date.now() + 3_600_000);
     await send(1, 9e15);
     expect(await keys()).toEqual([]);
@@ -73,7 +80,7 @@ describe.each(Object.entries(STEPS))("a %s", (_, step) => {
   it.each([false, true])("follows the wall clock on request (keyBy: %s)", async (isMoved) => {
     const { driver, keys, send } = start((stream, topology) =>
       step(
-        isMoved ? stream.keyBy("k", () => "p0", NUMBERS) : stream,
+        isMoved ? stream.keyBy("k", () => KEYS[0], NUMBERS) : stream,
         { closeAfterIdleMs: 100 },
         topology,
       ),

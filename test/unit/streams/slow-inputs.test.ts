@@ -2,7 +2,6 @@
 import { describe, expect, it } from "vitest";
 import { RecentKeys } from "../../../src/streams/core/recent-keys.ts";
 import { codecs, TestDriver, Topology, topic } from "../../../src/streams/index.ts";
-import { StreamTask } from "../../support/stream-task.ts";
 
 const TEXT = { key: codecs.string, value: codecs.string };
 const [left, right, out] = ["l", "r", "out"].map((name) => topic(name, TEXT));
@@ -137,18 +136,6 @@ it.each([
       onTimer: () => ({ emit: ["fired"] }),
     });
   expect(await run(build, `${script} t999`)).toEqual([results, 0, count]);
-});
-
-it("the warning of a late record names the record from the future that caused it", async () => {
-  const topology = new Topology();
-  topology.stream(left).window({ sizeMs: 10, graceMs: 0 }).count("n");
-  const task = new StreamTask(topology, { clock: { wallMs: () => 100 } });
-  task.add(
-    "l",
-    [90, 9_000, 95].map((timestamp) => ({ key: "a", value: "", timestamp })),
-  );
-  const [drop] = (await task.drain()).flatMap(({ drops }) => drops);
-  expect(drop.explain()).toMatch(/offset 2 of l-0.*8900 ms ahead.*offset 1 of l-0.*maxAheadMs/);
 });
 
 it("an evicted key still has an upper bound", () => {

@@ -152,8 +152,9 @@ describe("failures", () => {
       ...["0", "2", "{", "4"].map((value) => record("a", value)),
       record("a", "1", -1),
     ]);
-    const { failures, outputs, processed } = await task.step();
-    expect(failures.map((each) => each.record.offset)).toEqual([0, 1, 2, 4]);
+    const { drops, failures, outputs, processed } = await task.step();
+    expect(failures.map((each) => each.record.offset)).toEqual([0, 1, 2]);
+    expect(drops).toMatchObject([{ reason: "wrong-time", record: { offset: 4 } }]);
     expect([outputs.map(({ value }) => value), processed]).toEqual([["0.25"], 5]);
   });
 

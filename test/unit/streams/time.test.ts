@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ClusterClient } from "../../../src/client/cluster/cluster-client.ts";
 import type { InputRecord } from "../../../src/streams/core/time/input.ts";
-import { Outliers } from "../../../src/streams/core/time/outliers.ts";
 import { TopicInput } from "../../../src/streams/core/time/topic-input.ts";
 import { isCurrentLeader } from "../../../src/streams/runtime/log-ends.ts";
 import { codecs, TestDriver, Topology, topic } from "../../../src/streams/topology/index.ts";
@@ -79,55 +78,6 @@ describe("event time", () => {
     expect(await values(driver)).toHaveLength(1_500);
   });
 
-  it("keeps a future record in its place if no step uses time", async () => {
-    const topology = new Topology();
-    topology
-      .stream(one)
-      .keyBy("k", () => "a", NUMBERS)
-      .join(topology.table(two), (_, row) => row)
-      .to(out);
-    const driver = new TestDriver(topology);
-    await driver.pause();
-    await driver.send(one, at(10, 9e15, 30));
-    await driver.send(two, at(5, 25, 45));
-    await driver.resume();
-    expect(await driver.read(out)).toMatchObject([
-      { value: 5 },
-      { value: 25, timestamp: 9e15 },
-      { value: 25 },
-    ]);
-  });
-
-  it("moves future records to the present, unless their partition is behind", () => {
-    const outliers = new Outliers(false);
-    const places = (wallMs: number, ...times: number[]): number[] =>
-      outliers
-        .place(
-          times.map((timeMs) => ({ record: {} as InputRecord, timeMs })),
-          10,
-          wallMs,
-        )
-        .map(({ timeMs }) => timeMs);
-    expect(places(100_000, 10, 9e15)).toEqual([10, 10]);
-    expect(places(101_000, 9e15)).toEqual([10]);
-    expect(places(110_000, 9e15)).toEqual([110_000]);
-    expect(places(120_000, 119_000, 9e15)).toEqual([119_000, 120_000]);
-  });
-
-  it("does not let a future record overtake the row that was written before it", async () => {
-    const topology = new Topology();
-    topology
-      .stream(one)
-      .join(topology.table(two), (_, row) => row)
-      .to(out);
-    const driver = new TestDriver(topology);
-    await driver.pause();
-    await driver.send(two, at(5));
-    await driver.send(one, at(9e15));
-    await driver.resume();
-    expect(await values(driver)).toEqual([5]);
-  });
-
   it("does not let a future row hide later rows from final results", async () => {
     const topology = new Topology();
     topology
@@ -151,7 +101,7 @@ describe("event time", () => {
       one,
       [110, 111].map((value) => ({ value, timestamp: 100 })),
     );
-    expect([await values(driver), driver.dropped.ahead]).toEqual([[110], 1]);
+    expect([await values(driver), driver.dropped["wrong-time"]]).toEqual([[110], 1]);
   });
 
   it("follows the clock while only a looked-up table is busy", async () => {
@@ -183,14 +133,6 @@ describe("event time", () => {
       at(1, 2, 3, 4).map((each) => ({ partition: each.value % 2, ...each })),
     );
     expect(await values(driver)).toEqual([1, 2, 3, 4]);
-  });
-
-  it.each([Number.NaN, -1, 1.5, "1", undefined, new Date(0)])("cannot be %s", async (time) => {
-    const topology = new Topology();
-    topology.stream(one, { timestamp: () => time as number }).to(out);
-    await expect(new TestDriver(topology).send(one, at(1))).rejects.toThrow(
-      /offset 0 of one-0: the timestamp is/,
-    );
   });
 });
 

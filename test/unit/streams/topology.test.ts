@@ -98,7 +98,7 @@ describe("time", () => {
       .to(output);
     const driver = new TestDriver(topology);
     const stop = (key: string, timestamp: number) => ({ key, value: "stop", timestamp });
-    await driver.send(input, [...at(0, 5), stop("b", 15), stop("é", 1e12), stop("b", 2e12)]);
+    await driver.send(input, [...at(0, 5), stop("b", 15), stop("é", 1e11), stop("b", 2e11)]);
     expect(await driver.read(output)).toEqual(
       [15, 25].map((timestamp) => ({ key: "é", value: "", timestamp })),
     );

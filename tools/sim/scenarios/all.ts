@@ -113,6 +113,7 @@ import { slowDisks } from "./storage/slow-disks.ts";
 import { TIERED_READ_SCENARIOS } from "./storage/tiered-reads.ts";
 import { tornLog } from "./storage/torn-log.ts";
 import { STREAMS_SCENARIOS } from "./streams/all.ts";
+import { STREAMS_KEPT_SCENARIOS } from "./streams/kept.ts";
 import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { OLDER_METADATA_SCENARIOS } from "./tiering/older-metadata.ts";
 import { REAL_STORE_SCENARIOS } from "./tiering/real-stores.ts";
@@ -246,4 +247,5 @@ export const SCENARIOS: readonly Scenario[] = [
   ...BACKOFF_SCENARIOS,
   ...PROGRESS_SCENARIOS,
   ...STREAMS_SCENARIOS,
+  ...STREAMS_KEPT_SCENARIOS,
 ];

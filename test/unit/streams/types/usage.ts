@@ -73,9 +73,9 @@ orders.join(rates, () => 1);
 keyed.leftJoin(rates, (_, rate) => rate + 1);
 // @ts-expect-error The key does not fit its codec.
 orders.keyBy("k", (each) => each.total, { key: codecs.string, value: order });
-// @ts-expect-error Sessions need `merge`.
 keyed
   .window({ gapMs: 1, graceMs: 0 })
+  // @ts-expect-error Sessions need `merge`.
   .aggregate("s", { initial: () => 0, add: (sum) => sum, value: number });
 // @ts-expect-error The key is a string.
 await driver.query(rates).get(1);

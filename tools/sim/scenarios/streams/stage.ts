@@ -11,6 +11,7 @@ import { simEnvironment } from "../../../../src/simulation/transport/sim-environ
 import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
 import type { World } from "../../../../src/simulation/world/world.ts";
+import { keptTopicOf } from "../../../../src/streams/core/kept-records.ts";
 import {
   codecs,
   Streams,
@@ -34,6 +35,17 @@ const SETTINGS = {
 const SCRIPT_MS = 180_000;
 const PATIENCE_MS = 30_000;
 export const CHANGELOG = "app-sums-changelog";
+export const KEPT = keptTopicOf("app");
+const CAUSE = "ottla.dlq.";
+
+export interface Kept {
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  /** The record's own. */
+  readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
+  /** The headers of a dead letter, without their prefix. */
+  readonly cause: Readonly<Record<string, string>>;
+}
 
 export function numbers(name: string): Topic<string, number> {
   return topic(name, { key: codecs.string, value: codecs.json<number>() });
@@ -68,6 +80,7 @@ export class Stage {
   readonly output: unknown[] = [];
   readonly #cluster: SimCluster;
   readonly #nodes = new Map<string, SimNode>();
+  #keptReader: Consumer | undefined;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
@@ -99,6 +112,33 @@ export class Stage {
       onError: ({ error }) => assert.ifError(error),
       eachMessage: ({ value }) => void this.output.push(JSON.parse(String(value))),
     });
+  }
+
+  /** Waits for the topic of the kept records. Returns a list that its committed records are added to. */
+  async watchKept(): Promise<Kept[]> {
+    const exists = async () => (await this.admin.listTopics()).some(({ name }) => name === KEPT);
+    await this.until(exists, true);
+    const kept: Kept[] = [];
+    await this.#keptReader?.close();
+    this.#keptReader = new Consumer(this.options);
+    await this.#keptReader.assign([{ topic: KEPT, partition: 0 }]);
+    const reading = this.#keptReader.run({
+      onError: ({ error }) => assert.ifError(error),
+      eachMessage: ({ headers, key, value }) => {
+        const causes = headers.filter((each) => each.key.startsWith(CAUSE));
+        kept.push({
+          key,
+          value,
+          headers: headers.filter((each) => !causes.includes(each)),
+          cause: Object.fromEntries(
+            causes.map((each) => [each.key.slice(CAUSE.length), String(each.value)]),
+          ),
+        });
+      },
+    });
+    // A script may delete the topic.
+    reading.catch(({ code }) => assert.match(code, /^UNKNOWN_TOPIC/));
+    return kept;
   }
 
   async send(name: string, key: string, value: number | null, timestamp?: number): Promise<void> {

@@ -1,6 +1,6 @@
-/** Watermarks, idle inputs and dropped records. */
+/** Watermarks, idle inputs and late records. */
 import assert from "node:assert/strict";
-import { Consumer, Producer } from "../../../../src/client/index.ts";
+import { Producer } from "../../../../src/client/index.ts";
 import { type Stream, type TaskStatus, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
 import { numbers, type Stage, SUM, streamsScenario } from "./stage.ts";
@@ -398,37 +398,29 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
     "time-set-aside",
     "late and future records are logged at a limited rate, and go to their topic",
     async (stage) => {
-      await create(stage, 1, "in", "late");
+      await create(stage, 1, "in");
       const topology = new Topology();
-      counted(topology.stream(numbers("in"), { timestamp: (time) => time, maxAheadMs: 1_000 })).to(
-        numbers("out"),
-      );
+      counted(topology.stream(numbers("in"), { timestamp: (time) => time })).to(numbers("out"));
       for (const time of [10, 9e15, 20, 110, 30, 40]) await stage.send("in", "a", time);
       const warnings: unknown[] = [];
       const ignore = (): void => undefined;
       const warn = ({ reason }: { reason?: string }): void => void warnings.push(reason);
       const logger = { debug: ignore, info: ignore, error: ignore, warn };
-      stage.start("one", topology, { lateRecords: { topic: "late" }, logger });
+      stage.start("one", topology, { logger });
       await stage.outputIs(2);
-      const late: number[] = [];
-      const consumer = new Consumer(stage.options);
-      await consumer.assign([{ topic: "late", partition: 0 }]);
-      void consumer.run({
-        onError: ({ error }) => assert.ifError(error),
-        eachMessage: (message) => void late.push(Number(message.value)),
-      });
-      await stage.until(() => late, [9e15, 30, 40]);
-      assert.deepEqual(warnings, ["ahead", "late"]);
+      const kept = await stage.watchKept();
+      await stage.until(() => kept.map(({ value }) => Number(value)), [9e15, 30, 40]);
+      assert.deepEqual(warnings, ["wrong-time", "late"]);
     },
   ),
 
   streamsScenario(
     "time-instance-behind",
-    "maxAheadMs drops no current record on an instance whose clock is behind",
+    "no current record has a wrong time on an instance whose clock is behind",
     async (stage) => {
       await create(stage, 1, "in");
       const topology = new Topology();
-      topology.stream(numbers("in"), { maxAheadMs: 60_000 }).to(numbers("out"));
+      topology.stream(numbers("in")).to(numbers("out"));
       await stage.send("in", "a", 1);
       const { node } = stage.start("one", topology);
       node.wallOffsetMs -= 300_000;

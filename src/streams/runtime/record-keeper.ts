@@ -18,6 +18,8 @@ const LIMIT_CONFIGS = {
   "max.message.bytes": LIMITS.batchBytes,
   "max.decompressed.message.bytes": LIMITS.batchBytes,
 } as const;
+/** `violationsOf` writes the sentence. */
+const RETENTION_LIMIT = /allows a retention of at most \w+ \(retention\.ms=(\d+)\)/g;
 
 export class RecordKeeper {
   readonly #clients: Clients;
@@ -32,16 +34,15 @@ export class RecordKeeper {
 
   /** Call it once in each transaction that keeps records, because anyone may have deleted the topic. */
   async prepare(signal: AbortSignal): Promise<void> {
-    const clients = this.#clients;
-    if ((await clients.find(this.#topic, signal)) !== undefined) return;
-    const topic = {
-      name: this.#topic,
-      partitions: KEPT_TOPIC.partitions,
-      replicationFactor: this.#settings.replicationFactor,
-      configs: { ...KEPT_TOPIC.configs, ...LIMIT_CONFIGS },
-    };
-    const call = { ifNotExists: true, signal, timeoutMs: QUESTION_TIMEOUT_MS };
-    await clients.admin.createTopics([topic], call);
+    if ((await this.#clients.find(this.#topic, signal)) !== undefined) return;
+    try {
+      await this.#create(KEPT_TOPIC.configs["retention.ms"], signal);
+    } catch (thrown) {
+      // Reading the administrator's limits would need a right on the cluster.
+      const limits = [...toOttlaError(thrown).message.matchAll(RETENTION_LIMIT)];
+      if (limits.length === 0) throw thrown;
+      await this.#create(Math.min(...limits.map(([, ms]) => Number(ms))), signal);
+    }
   }
 
   send(drops: readonly Drop[], output: Output): Promise<unknown> {
@@ -63,6 +64,17 @@ export class RecordKeeper {
     if (cause?.code !== "TOPIC_AUTHORIZATION_FAILED") return thrown;
     const message = `cannot keep a record that the application could not use: ${cause.message}; it needs the ACLs Create and Write on the topic ${this.#topic}`;
     return new OttlaError(cause.code, message, { cause });
+  }
+
+  async #create(retentionMs: number, signal: AbortSignal): Promise<void> {
+    const topic = {
+      name: this.#topic,
+      partitions: KEPT_TOPIC.partitions,
+      replicationFactor: this.#settings.replicationFactor,
+      configs: { ...KEPT_TOPIC.configs, ...LIMIT_CONFIGS, "retention.ms": retentionMs },
+    };
+    const call = { ifNotExists: true, signal, timeoutMs: QUESTION_TIMEOUT_MS };
+    await this.#clients.admin.createTopics([topic], call);
   }
 
   #causeIn(thrown: unknown): OttlaError | undefined {

@@ -33,7 +33,10 @@ describe("a kept record", () => {
     const table = driverOf((topology) => topology.table(one).toStream().window(SECOND).count("n"));
     await table.send(one, at(1_000, 1));
     const join = driverOf((topology) =>
-      topology.stream(one).join(topology.stream(two), () => 1, within).to(out),
+      topology
+        .stream(one)
+        .join(topology.stream(two), () => 1, within)
+        .to(out),
     );
     await join.send(two, at(90, 100));
     await join.send(one, at(85, 1));

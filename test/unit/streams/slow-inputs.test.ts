@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { RecentKeys } from "../../../src/streams/core/recent-keys.ts";
 import { codecs, TestDriver, Topology, topic } from "../../../src/streams/index.ts";
+import { StreamTask } from "../../support/stream-task.ts";
 
 const TEXT = { key: codecs.string, value: codecs.string };
 const [left, right, out] = ["l", "r", "out"].map((name) => topic(name, TEXT));

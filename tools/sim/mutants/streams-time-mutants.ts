@@ -163,6 +163,14 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-keeps-nothing-under-a-retention-limit",
+    file: "src/streams/runtime/record-keeper.ts",
+    find: "limits.length === 0",
+    replace: "true",
+    scenario: "streams-kept-limits",
+    seeds: "cluster",
+  },
+  {
     name: "streams-copies-a-record-of-any-size",
     file: "src/streams/runtime/record-keeper.ts",
     find: "fits ? record :",

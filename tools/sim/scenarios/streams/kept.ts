@@ -194,6 +194,19 @@ export const STREAMS_KEPT_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "kept-limits",
+    "records are kept under an administrator's retention limit",
+    async (stage) => {
+      await create(stage, 1, "in", "rates");
+      await stage.admin.alterTopicLimits([{ prefix: "app", maxRetentionMs: 86_400_000 }]);
+      await stage.send("in", "a", 1);
+      stage.start("one", joining("join"));
+      const kept = await stage.watchKept();
+      await stage.until(() => summary(kept), ["unmatched 1"]);
+    },
+  ),
+
+  streamsScenario(
     "kept-redrive",
     "a record that is sent back counts once in its own application, and not again in another",
     async (stage) => {

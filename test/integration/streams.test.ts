@@ -271,3 +271,19 @@ it.each([
   const options = { ...user, applicationId: "app", stateDir: root, ...bad } as StreamsOptions;
   expect(() => new Streams(topology, options)).toThrow(expect.objectContaining({ field }));
 });
+
+it.each(["all", "create", "write"] as const)(
+  "stops at its first kept record if %s is denied on their topic, and names the ACL",
+  async (operation) => {
+    const id = `app-denied-${operation}`;
+    await create(`in-${id}`);
+    const denial = aclOf("app", `${operation} topic ${id}-streams.kept`);
+    await admin.createAcls([{ ...denial, permission: "deny" }]);
+    await metadataApplied(cluster);
+    await producer.send({ topic: `in-${id}`, value: "1" });
+    const topology = new Topology();
+    topology.stream(numbers(`in-${id}`)).count("counts");
+    const { ended } = await start(topology, id, id);
+    expect(String(await ended)).toContain(`ACLs Create and Write on the topic ${id}-streams.kept`);
+  },
+);

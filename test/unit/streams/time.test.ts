@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ClusterClient } from "../../../src/client/cluster/cluster-client.ts";
-import type { InputRecord } from "../../../src/streams/core/time/input.ts";
+import { type InputRecord, refused } from "../../../src/streams/core/time/input.ts";
 import { TopicInput } from "../../../src/streams/core/time/topic-input.ts";
 import { isCurrentLeader } from "../../../src/streams/runtime/log-ends.ts";
 import { codecs, TestDriver, Topology, topic } from "../../../src/streams/topology/index.ts";
@@ -146,6 +146,14 @@ it("deletes a joined row whose two sides one record deletes", async () => {
 });
 
 describe("idleness", () => {
+  it("holds although wrong times are queued, and the partition is never read to its end", () => {
+    const input = new TopicInput("one", () => false);
+    const markIdle = input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 });
+    input.add([refused({ offset: 0 } as InputRecord, { reason: "wrong-time", why: "" })]);
+    markIdle(false);
+    expect([input.hasTimedRecord, input.watermark().ownMs]).toEqual([false, 100]);
+  });
+
   it("does not pass an open transaction that follows an aborted one", () => {
     const input = new TopicInput("one", () => false, true);
     input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 })(false);

@@ -25,9 +25,9 @@ function summary(kept: readonly Kept[]): string[] {
   return kept.map((each) => `${each.cause["error.name"]} ${each.value}`);
 }
 
-function counting(input: Stream<string, number>): void {
+function counting(input: Stream<string, number>, closeAfterIdleMs?: number): void {
   input
-    .window({ sizeMs: 1_000, graceMs: 0 })
+    .window({ sizeMs: 1_000, graceMs: 0, closeAfterIdleMs })
     .count("n")
     .final()
     .map((window) => window.value)
@@ -55,6 +55,20 @@ function sendByCrc32(stage: Stage, name: string): Promise<unknown> {
     name,
     KEYS.map((each) => ({ key: each, value: "7", partition: crc32(each) % 3 })),
   );
+}
+
+/** A device reports times of 1970, and a window of one record must close meanwhile. */
+async function reportUntilOutput(
+  stage: Stage,
+  { everyMs, partition }: Record<"everyMs" | "partition", number>,
+): Promise<void> {
+  const sends: Promise<unknown>[] = [];
+  for (let time = 0; time < 10_000 && stage.output.length === 0; time += everyMs) {
+    sends.push(stage.producer.send({ topic: "in", partition, key: "b", value: `${time}` }));
+    await stage.sleep(everyMs);
+  }
+  assert.deepEqual(stage.output, [1]);
+  await Promise.all(sends);
 }
 
 /** Sends a kept record back to where it came from. */
@@ -94,26 +108,30 @@ export const STREAMS_KEPT_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "kept-busy-wrong-clock",
-    "a partition is idle however often it gets wrong times, and windows follow the wall clock",
+    "a partition is idle however often it gets wrong times",
     async (stage) => {
       await create(stage, 2, "in");
       const topology = new Topology();
-      topology
-        .stream(numbers("in"), PAYLOAD_TIME)
-        .keyBy("all", () => "a", { key, value })
-        .window({ sizeMs: 1_000, graceMs: 0, closeAfterIdleMs: 2_000 })
-        .count("n")
-        .final()
-        .map((window) => window.value)
-        .to(numbers("out"));
+      const input = topology.stream(numbers("in"), PAYLOAD_TIME);
+      counting(input.keyBy("all", () => "a", { key, value }));
       const nowMs = (await stage.admin.clusterTime())!;
-      await stage.producer.send({ topic: "in", partition: 0, key: "a", value: `${nowMs}` });
+      for (const time of [nowMs, nowMs + 1_000])
+        await stage.producer.send({ topic: "in", partition: 0, key: "a", value: `${time}` });
       stage.start("one", topology);
-      for (let round = 0; round < 1_000 && stage.output.length === 0; round++) {
-        await stage.producer.send({ topic: "in", partition: 1, key: "b", value: `${round}` });
-        await stage.sleep(10);
-      }
-      assert.deepEqual(stage.output, [1]);
+      await reportUntilOutput(stage, { partition: 1, everyMs: 2 });
+    },
+  ),
+
+  streamsScenario(
+    "kept-wrong-clock-is-quiet",
+    "wrong times do not keep a window from following the wall clock",
+    async (stage) => {
+      await create(stage, 1, "in");
+      const topology = new Topology();
+      counting(topology.stream(numbers("in"), PAYLOAD_TIME), 2_000);
+      await stage.send("in", "a", (await stage.admin.clusterTime())!);
+      stage.start("one", topology);
+      await reportUntilOutput(stage, { partition: 0, everyMs: 20 });
     },
   ),
 

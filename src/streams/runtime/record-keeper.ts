@@ -14,10 +14,8 @@ import type { Settings } from "./options.ts";
 
 /** The most that the cause adds to a record. */
 const CAUSE = { bytes: 8 * 1024, headers: 16 } as const;
-const LIMIT_CONFIGS = {
-  "max.message.bytes": LIMITS.batchBytes,
-  "max.decompressed.message.bytes": LIMITS.batchBytes,
-} as const;
+const LIMIT_CONFIGS = { "max.message.bytes": LIMITS.batchBytes } as const;
+
 /** `violationsOf` writes the sentence. */
 const RETENTION_LIMIT = /allows a retention of at most \w+ \(retention\.ms=(\d+)\)/g;
 

@@ -9,6 +9,7 @@ import type { InputRecord, Watermark } from "./core/time/input.ts";
 import type { OpenStep, Quiet, Stamp } from "./core/time/stamps.ts";
 import type { MarkIdle } from "./core/time/topic-input.ts";
 import type { Lineage } from "./lineage.ts";
+import type { QueryableStore } from "./processor/store-query.ts";
 
 export type { InputRecord };
 
@@ -239,14 +240,4 @@ export interface StateChange {
 export interface TimeRange {
   readonly fromMs?: number | undefined;
   readonly toMs?: number | undefined;
-}
-
-/** A query has three steps, and only `read` has to run on the instance that owns the key. */
-export interface QueryableStore extends PlannedStore {
-  readonly subtopology: Subtopology;
-  /** The default partitioner maps these bytes to the task. */
-  encodeKey(key: unknown): Promise<Uint8Array>;
-  read(state: StateReader, key: Uint8Array, range: TimeRange): Promise<Uint8Array>;
-  /** Gives a table's value or undefined, or a windowed table's array of `Windowed` values. */
-  decode(answer: Uint8Array): Promise<unknown>;
 }

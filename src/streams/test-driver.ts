@@ -13,9 +13,10 @@ import { binaryOf } from "./processor/formats.ts";
 import { MemoryState } from "./processor/memory-state.ts";
 import { copy, MemoryTask } from "./processor/memory-task.ts";
 import { Naming } from "./processor/naming.ts";
+import { type StoreTasks, tableQuery } from "./processor/table-query.ts";
 import { duration, exactly, graphTopic } from "./topology/arguments.ts";
 import type { Topology } from "./topology/topology.ts";
-import type { Query, Queryable } from "./topology/types.ts";
+import type { Query, Queryable, Table, TableQuery } from "./topology/types.ts";
 
 export interface TestDriverOptions {
   /** Of every topic. Default 1. */
@@ -160,19 +161,23 @@ export class TestDriver {
     });
   }
 
-  query<Key, Result>(table: Queryable<Key, Result>): Query<Key, Result> {
+  query<Key, Value>(table: Table<Key, Value>): TableQuery<Key, Value>;
+  query<Key, Result>(table: Queryable<Key, Result>): Query<Key, Result>;
+  query(table: unknown): unknown {
     const store = this.#plan.storeOf(table);
+    const tasks = this.#readers.get(store.subtopology.sources[0]!.topic)!;
+    const ask: StoreTasks["ask"] = (partition, question) =>
+      store.answer(tasks[partition]!.state, question);
+    const query = tableQuery(store, { count: async () => tasks.length, ask, askOnce: ask });
+    const inTurn = <Result>(call: () => Promise<Result>): Promise<Result> => this.#inTurn(call);
     return {
-      get: (key, range = {}) =>
-        this.#inTurn(async () => {
-          const bytes = await store.encodeKey(key);
-          const { state } = this.#readers.get(store.subtopology.sources[0]!.topic)![
-            store.subtopology.partitionOf(bytes, this.#partitions)
-          ]!;
-          const answer = await store.read(state, bytes, range);
-          return (await store.decode(answer)) as Result;
-        }),
-    };
+      get: (key, range) => inTurn(() => query.get(key, range)),
+      page: (options) => inTurn(() => query.page(options)),
+      async *rows(range) {
+        await inTurn(async () => undefined);
+        yield* query.rows(range);
+      },
+    } satisfies typeof query;
   }
 
   /** Lets time pass without input, for steps with `closeAfterIdleMs`. */

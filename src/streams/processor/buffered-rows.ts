@@ -162,9 +162,14 @@ export class BufferedRows implements Rows {
 
   #fill(slot: Slot, value: Uint8Array): void {
     slot.timestamp = readInt64(value, 0);
-    slot.data = bufferOf(value).toString("latin1", TIMESTAMP_BYTES);
+    slot.data = dataOf(value);
     this.#bytes += slot.data.length;
   }
+}
+
+/** The data of a stored value. */
+export function dataOf(value: Uint8Array): Binary {
+  return bufferOf(value).toString("latin1", TIMESTAMP_BYTES);
 }
 
 function sizeOf({ key, data }: Slot): number {

@@ -4,13 +4,13 @@ import { invalidArgument } from "../../client/arguments.ts";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { outletId } from "../core/time/stamps.ts";
-import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
+import type { Plan, PlannedTopic, Subtopology } from "../plan.ts";
 import { GRAPHS, type GraphTopic, isSource, STEPS, type Step } from "./graph.ts";
 import { KeyPlacement } from "./key-placement.ts";
 import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
 import { holdsResults } from "./quiet-time.ts";
-import { queryableStore } from "./store-query.ts";
+import { type QueryableStore, queryableStore } from "./store-query.ts";
 import { TaskProcessor } from "./task-processor.ts";
 import { Timing } from "./timing.ts";
 

@@ -4,7 +4,7 @@ import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
 import { parseExactly } from "../../client/json.ts";
 import { type DeserializerContext, deserializers } from "../../client/serializers.ts";
-import type { Codec } from "../codecs.ts";
+import { type Codec, codecs } from "../codecs.ts";
 import type { Format } from "../core/operator.ts";
 import type { Binary } from "../core/rows.ts";
 import { parseJson, parseTableJson } from "../json-values.ts";
@@ -36,6 +36,8 @@ type Serialized = Uint8Array | string;
 export class TopicFormat implements Format {
   /** The codec is known to read whatever it writes. */
   readonly isPlain: boolean;
+  /** Values are in the order of their bytes, and a prefix of a value is a prefix of its bytes. */
+  readonly keepsOrder: boolean;
   #onDecode: ((bytes: number) => void) | undefined;
   readonly #codec: Codec<unknown>;
   readonly #context: DeserializerContext;
@@ -43,6 +45,9 @@ export class TopicFormat implements Format {
 
   constructor(codec: Codec<unknown>, topic: string) {
     this.isPlain = Object.values(INTERNAL_CODECS).includes(codec);
+    this.keepsOrder = [codecs.string, codecs.bytes].some(
+      ({ deserializer }) => deserializer === codec.deserializer,
+    );
     this.#codec = codec;
     this.#context = { topic, headers: [] };
     this.#parseAscii = ASCII_PARSERS.get(codec.deserializer);

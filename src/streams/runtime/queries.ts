@@ -1,7 +1,8 @@
 /**
- * Reads a key on the instance that owns it. A forwarded query is
- * `GET <advertisedUrl>?store=&key=&fromMs=&toMs=`, and its answer is `{ "answer" }`. Key and answer are
- * base64url. 503 means that the instance does not run the key's task. It never forwards again.
+ * Asks a task on the instance that runs it. A forwarded question is
+ * `GET <advertisedUrl>?store=&partition=`, with `key=&fromMs=&toMs=` or `gte=&lt=&limit=`, and its answer is
+ * `{ "answer" }`. Keys and the answer are base64url. Without `partition`, the key decides. 503 means
+ * that the instance does not run the task. It never forwards again.
  */
 
 import { onAbort } from "../../adapters/system/on-abort.ts";
@@ -9,11 +10,16 @@ import { abortable } from "../../client/abort.ts";
 import { invalidArgument } from "../../client/arguments.ts";
 import { errorMessage } from "../../client/consumer/dead-letters.ts";
 import { closedError } from "../../client/errors.ts";
-import { int64, object, optional } from "../../client/shapes.ts";
+import { integer } from "../../client/shapes.ts";
 import { base64Url } from "../../core/base/bytes.ts";
-import { partitionOfKey } from "../../core/base/murmur2.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import type { Plan, QueryableStore, TimeRange } from "../plan.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { Binary } from "../core/rows.ts";
+import type { Plan } from "../plan.ts";
+import { binaryOf, bytesOf } from "../processor/formats.ts";
+import { MAX_ANSWER_ROWS, type QueryableStore, type Question } from "../processor/store-query.ts";
+import { tableQuery, timeRange } from "../processor/table-query.ts";
+import type { TableQuery } from "../topology/types.ts";
 import type { Clients } from "./clients.ts";
 import type { Instance } from "./instance.ts";
 import type { Settings } from "./options.ts";
@@ -45,38 +51,38 @@ export interface QueryParts {
 
 interface Lookup {
   readonly store: QueryableStore;
-  readonly key: Uint8Array;
-  readonly range: TimeRange;
+  readonly partition: number;
+  readonly question: Question;
 }
 
-/** The answer, or why there is none yet. */
-type Attempt = Uint8Array | string;
+/** The result, or why there is none yet. */
+type Attempt<Result> = Result | string;
 
-const parseRange = object<TimeRange>({ fromMs: optional(int64), toMs: optional(int64) });
+const NOT_STARTED = "the application has not started; call run()";
 
 export class Queries {
   readonly #parts: QueryParts;
+  readonly #queries = new Map<QueryableStore, TableQuery<unknown, unknown>>();
 
   constructor(parts: QueryParts) {
     this.#parts = parts;
   }
 
-  async get(store: QueryableStore, key: unknown, range: TimeRange = {}): Promise<unknown> {
-    const { clients, settings, stop } = this.#parts;
-    const lookup = { store, range: parseRange(range, "range"), key: await store.encodeKey(key) };
-    if (lookup.key.length > KEY_BYTES)
-      throw invalidArgument("key", key, `at most ${KEY_BYTES} bytes`);
-    const deadlineMs = clients.nowMs() + settings.queryTimeoutMs;
-    while (!stop.aborted) {
-      const attempt = (await this.#readHere(lookup)) ?? (await this.#forward(lookup, deadlineMs));
-      if (typeof attempt !== "string") return await store.decode(attempt);
-      if (clients.nowMs() + RETRY_MS >= deadlineMs) {
-        const message = `a query of ${store.name} got no answer within queryTimeoutMs (${settings.queryTimeoutMs}): ${attempt}`;
-        throw new OttlaError("REQUEST_TIMED_OUT", message);
-      }
-      await clients.environment.timers.sleep(RETRY_MS, stop).catch(() => undefined);
-    }
-    throw closedError("application");
+  of(store: QueryableStore): TableQuery<unknown, unknown> {
+    const query =
+      this.#queries.get(store) ??
+      tableQuery(store, {
+        count: () => this.#retrying(store, async () => this.#tasksOf(store) || NOT_STARTED),
+        ask: (partition, question) =>
+          this.#retrying(store, (untilMs) => this.#ask({ store, partition, question }, untilMs)),
+        askOnce: async (partition, question) => {
+          const asked = this.#ask({ store, partition, question }, Infinity);
+          const attempt = await asked.catch(errorMessage);
+          return typeof attempt === "string" ? undefined : attempt;
+        },
+      });
+    this.#queries.set(store, query);
+    return query;
   }
 
   readonly handler: QueryHandler = async ({ method, url = "" }, response) => {
@@ -91,19 +97,47 @@ export class Queries {
     response.end(JSON.stringify(body));
   };
 
+  async #retrying<Result extends number | Uint8Array>(
+    { name }: QueryableStore,
+    call: (deadlineMs: number) => Promise<Attempt<Result>>,
+  ): Promise<Result> {
+    const { clients, settings, stop } = this.#parts;
+    const deadlineMs = clients.nowMs() + settings.queryTimeoutMs;
+    while (!stop.aborted) {
+      const attempt = await call(deadlineMs);
+      if (typeof attempt !== "string") return attempt;
+      if (clients.nowMs() + RETRY_MS >= deadlineMs) {
+        const message = `a query of ${name} got no answer within queryTimeoutMs (${settings.queryTimeoutMs}): ${attempt}`;
+        throw new OttlaError("REQUEST_TIMED_OUT", message);
+      }
+      await clients.environment.timers.sleep(RETRY_MS, stop).catch(() => undefined);
+    }
+    throw closedError("application");
+  }
+
+  async #ask(lookup: Lookup, deadlineMs: number): Promise<Attempt<Uint8Array>> {
+    const { question } = lookup;
+    const bytes = "key" in question ? question.key : question.gte + (question.lt ?? "");
+    if (bytes.length > KEY_BYTES)
+      throw invalidArgument(
+        "key",
+        bytes,
+        `at most ${KEY_BYTES} bytes, also for a range's two ends`,
+      );
+    return (await this.#readHere(lookup)) ?? (await this.#forward(lookup, deadlineMs));
+  }
+
   async #answer(url: string): Promise<[status: number, body: object]> {
     try {
       const given = Object.fromEntries(new URLSearchParams(url.slice(url.indexOf("?") + 1)));
-      const { key, store } = given;
-      if (key === undefined || key.length > KEY_CHARACTERS || !/^[\w-]*$/.test(key)) {
-        throw invalidArgument("key", key, `at most ${KEY_BYTES} bytes in base64url`);
-      }
-      const answer = await this.#readHere({
-        store: this.#parts.plan.storeOf(store),
-        key: Buffer.from(key, "base64url"),
-        range: parseRange(given, "range"),
-      });
-      if (answer === undefined) return [503, { message: "the key's task is not running here" }];
+      const question = questionOf(given);
+      const store = this.#parts.plan.storeOf(given["store"]);
+      const partition =
+        "key" in question && given["partition"] === undefined
+          ? store.subtopology.partitionOf(bytesOf(question.key), this.#tasksOf(store))
+          : integer(0, LIMITS.partitionsPerTopicCount)(given["partition"], "partition");
+      const answer = await this.#readHere({ store, partition, question });
+      if (answer === undefined) return [503, { message: "the task is not running here" }];
       return [200, { answer: base64Url(answer) }];
     } catch (thrown) {
       const { code, message } = toOttlaError(thrown);
@@ -111,28 +145,30 @@ export class Queries {
     }
   }
 
-  async #readHere(lookup: Lookup): Promise<Uint8Array | undefined> {
-    const { key, range, store } = lookup;
-    const instance = this.#parts.instance();
-    const task = instance?.tasks.find(store.subtopology, partitionOf(instance, lookup));
-    return await task?.read((state) => store.read(state, key, range));
+  /** 0 until the application has started. */
+  #tasksOf({ subtopology }: QueryableStore): number {
+    return this.#parts.instance()?.parts.topics.tasksOf(subtopology) ?? 0;
   }
 
-  async #forward(lookup: Lookup, deadlineMs: number): Promise<Attempt> {
-    const { key, range, store } = lookup;
-    const instance = this.#parts.instance();
-    if (instance === undefined) return "the application has not started; call run()";
+  async #readHere({ partition, question, store }: Lookup): Promise<Uint8Array | undefined> {
+    const task = this.#parts.instance()?.tasks.find(store.subtopology, partition);
+    return await task?.read((state) => store.answer(state, question));
+  }
+
+  async #forward(lookup: Lookup, deadlineMs: number): Promise<Attempt<Uint8Array>> {
+    const { partition, question, store } = lookup;
     const source = store.subtopology.sources[0]?.topic as string;
-    const owner = instance.assignor.urlOf(source, partitionOf(instance, lookup));
-    if (owner === undefined) return "the key's task is moving or being restored";
-    if (owner === "") return "the instance that owns the key has no advertisedUrl";
+    const owner = this.#parts.instance()?.assignor.urlOf(source, partition);
+    if (owner === undefined) return `task ${partition} is moving or being restored`;
+    if (owner === "") return `the instance that runs task ${partition} has no advertisedUrl`;
     const url = new URL(owner);
-    for (const [name, value] of Object.entries({
-      store: store.name,
-      key: base64Url(key),
-      ...range,
-    })) {
-      if (value !== undefined) url.searchParams.set(name, String(value));
+    url.searchParams.set("store", store.name);
+    for (const [name, value] of Object.entries({ partition, ...question })) {
+      if (value === undefined) continue;
+      url.searchParams.set(
+        name,
+        typeof value === "string" ? base64Url(bytesOf(value)) : `${value}`,
+      );
     }
     const response = await this.#fetch(url.href, deadlineMs).catch(errorMessage);
     if (typeof response === "string") return `${owner}: ${response}`;
@@ -162,6 +198,18 @@ export class Queries {
   }
 }
 
-function partitionOf({ parts }: Instance, { key, store }: Lookup): number {
-  return partitionOfKey(key, parts.topics.tasksOf(store.subtopology));
+function questionOf(given: Readonly<Record<string, string>>): Question {
+  const { gte, key, limit, lt } = given;
+  if (gte === undefined) return { key: keyOf(key, "key"), ...timeRange(given, "range") };
+  return {
+    gte: keyOf(gte, "gte"),
+    lt: lt === undefined ? undefined : keyOf(lt, "lt"),
+    limit: integer(1, MAX_ANSWER_ROWS)(limit, "limit"),
+  };
+}
+
+function keyOf(text: string | undefined, field: string): Binary {
+  if (text === undefined || text.length > KEY_CHARACTERS || !/^[\w-]*$/.test(text))
+    throw invalidArgument(field, text, `at most ${KEY_BYTES} bytes in base64url`);
+  return binaryOf(Buffer.from(text, "base64url"));
 }

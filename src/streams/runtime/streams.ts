@@ -6,7 +6,7 @@ import type { StatusOptions } from "../../client/observability/status.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Plan } from "../plan.ts";
 import { compile } from "../processor/compile.ts";
-import type { Query, Queryable, Topology } from "../topology/index.ts";
+import type { Query, Queryable, Table, TableQuery, Topology } from "../topology/index.ts";
 import { Clients } from "./clients.ts";
 import { Instance } from "./instance.ts";
 import { registerMetrics } from "./metrics.ts";
@@ -80,12 +80,13 @@ export class Streams implements AsyncDisposable {
   }
 
   /**
-   * Reads a table's committed state, on the instance that owns the key. `get` waits through a
+   * Reads a table's committed state, on the instances that own its keys. A read waits through a
    * rebalance or a restoration, and rejects with REQUEST_TIMED_OUT after `queryTimeoutMs`.
    */
-  query<Key, Result>(table: Queryable<Key, Result>): Query<Key, Result> {
-    const store = this.#plan.storeOf(table);
-    return { get: (key, range) => this.#queries.get(store, key, range) as Promise<Result> };
+  query<Key, Value>(table: Table<Key, Value>): TableQuery<Key, Value>;
+  query<Key, Result>(table: Queryable<Key, Result>): Query<Key, Result>;
+  query(table: unknown): unknown {
+    return this.#queries.of(this.#plan.storeOf(table));
   }
 
   /** Returns the instance's health, tasks, lag and record counts. It does not wait for a broker. */

@@ -86,6 +86,44 @@ export interface Query<Key, Result> {
   get(key: Key, range?: TimeRange): Promise<Result>;
 }
 
+/** Selects keys of `codecs.string` or `codecs.bytes`, which are compared by their bytes. */
+export interface KeyRange<Key> {
+  readonly prefix?: Key | undefined;
+  /** The first key, inclusive. */
+  readonly from?: Key | undefined;
+  /** The last key, inclusive. */
+  readonly to?: Key | undefined;
+}
+
+export interface PageOptions<Key> extends KeyRange<Key> {
+  /** The most rows of the page, up to 10,000. Default 100. */
+  readonly limit?: number | undefined;
+  /** That of the page before. It works on every instance, and does not expire. */
+  readonly cursor?: string | undefined;
+}
+
+export interface TableRow<Key, Value> {
+  readonly key: Key;
+  readonly value: Value;
+}
+
+export interface TablePage<Key, Value> {
+  readonly rows: TableRow<Key, Value>[];
+  /** Null on the last page. */
+  readonly cursor: string | null;
+}
+
+/** Reads rows in the order of their keys' bytes. Each row is committed, but they are not of one moment. */
+export interface TableScan<Key, Value> {
+  /** All rows, or those of the range. Its memory does not grow with the table. */
+  rows(range?: KeyRange<Key>): AsyncIterableIterator<TableRow<Key, Value>>;
+  page(options?: PageOptions<Key>): Promise<TablePage<Key, Value>>;
+}
+
+export interface TableQuery<Key, Value>
+  extends Query<Key, Value | undefined>,
+    TableScan<Key, Value> {}
+
 /** The latest value of each key. */
 export interface Table<Key, Value> extends Queryable<Key, Value | undefined> {
   /** Every update. A deletion has the value null. */

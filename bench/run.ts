@@ -43,9 +43,14 @@ import { consumerCrash, streamsDeploy, urgentJob } from "./workloads/services/se
 import { simulation } from "./workloads/simulation.ts";
 import { slowBroker } from "./workloads/slow-broker.ts";
 import {
+  streamsGrace,
+  streamsScan,
+  streamsSteps,
+  streamsTrickle,
+} from "./workloads/streams/steps.ts";
+import {
   streamsAgainst,
   streamsBacklog,
-  streamsKeyBy,
   streamsKeys,
   streamsRate,
   streamsRestart,
@@ -67,7 +72,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds json-service http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds json-service http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -170,7 +175,10 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
     options.baseline === undefined
       ? streamsRate(Number(options.scale))
       : streamsAgainst(options.baseline, Number(options.scale)),
-  "streams-keyby": () => streamsKeyBy(Number(options.scale)),
+  "streams-steps": () => streamsSteps(Number(options.scale)),
+  "streams-grace": () => streamsGrace(Number(options.scale)),
+  "streams-trickle": streamsTrickle,
+  "streams-scan": () => streamsScan(Number(options.scale)),
   "streams-backlog": () => streamsBacklog(Number(options.scale), "keyBy"),
   "streams-loop": () => streamsBacklog(Number(options.scale), "loop"),
   "streams-restart": () => streamsRestart(Number(options.scale)),

@@ -12,19 +12,36 @@ public class Count {
     settings.put("application.id", arguments[1]);
     settings.put("state.dir", arguments[2]);
     settings.put("processing.guarantee", "exactly_once_v2");
+    if (!arguments[5].equals("default")) settings.put("commit.interval.ms", arguments[5]);
     // Otherwise a restarted instance would first wait 45 s for its predecessor's session to expire.
     settings.put("group.instance.id", "only");
 
     var text = Serdes.String();
+    var texts = Consumed.with(text, text);
+    var grace = Duration.ofMillis(Long.parseLong(arguments[4]));
     var builder = new StreamsBuilder();
-    var source = builder.stream("input", Consumed.with(text, text));
-    var input = arguments[3].equals("keyBy")
-        ? source.groupBy((key, value) -> key + "x", Grouped.with("moved", text, text))
-        : source.groupByKey();
-    KStream<String, Long> counts = !arguments[3].equals("totals")
-        ? input.windowedBy(TimeWindows.ofSizeWithNoGrace(Duration.ofMinutes(1))).count().toStream((key, count) -> key.key())
-        : input.count().toStream();
-    counts.mapValues(count -> count.toString()).to(arguments[1], Produced.with(text, text));
+    var input = builder.stream("input", texts);
+    KStream<String, String> results = switch (arguments[3]) {
+      case "totals" -> input.groupByKey().count().toStream().mapValues(count -> count.toString());
+      case "windows" -> windowed(input.groupByKey(), grace);
+      case "keyBy" -> windowed(input.groupBy((key, _) -> key + "x", Grouped.with("moved", text, text)), grace);
+      case "table" -> input.join(builder.table("other", texts), (left, right) -> left + right);
+      case "join" -> input.join(
+          builder.stream("other", texts),
+          (left, right) -> left + right,
+          JoinWindows.ofTimeDifferenceAndGrace(Duration.ofMillis(5), grace),
+          StreamJoined.with(text, text, text));
+      default -> throw new IllegalArgumentException(arguments[3]);
+    };
+    results.to(arguments[1], Produced.with(text, text));
     new KafkaStreams(builder.build(), settings).start();
+  }
+
+  static KStream<String, String> windowed(KGroupedStream<String, String> input, Duration grace) {
+    return input
+        .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofMinutes(1), grace))
+        .count()
+        .toStream((key, _) -> key.key())
+        .mapValues(count -> count.toString());
   }
 }

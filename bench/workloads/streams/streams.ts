@@ -2,13 +2,20 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Consumer } from "../../../src/client/index.ts";
-import { type Figure, numberText } from "../../report.ts";
-import { LIBRARIES, type Library, type Progress, partitionsOf, Stage } from "./stage.ts";
+import type { Figure } from "../../report.ts";
+import {
+  LIBRARIES,
+  type Library,
+  type Progress,
+  partitionsOf,
+  rateOf,
+  ratio,
+  Stage,
+} from "./stage.ts";
 
 const WINDOWED_RECORDS = 1_800_000;
 /** Several commits, because progress shows only once a second. */
 const SAMPLE_MS = 6_000;
-const KEY_BY_RECORDS = 900_000;
 const BACKLOG_RECORDS = 200_000;
 const WINDOWED_KEYS = 10_000;
 const KEYS = 1_000_000;
@@ -39,7 +46,7 @@ export async function streamsRate(scale: number): Promise<Figure[]> {
 export async function streamsAgainst(baseline: string, scale: number): Promise<Figure[]> {
   const root = resolve(baseline);
   if (!existsSync(join(root, "dist/streams/index.js"))) {
-    throw new Error(`--baseline is ${baseline}; it must be a built copy of Ottla 0.3.0 or later`);
+    throw new Error(`--baseline is ${baseline}; it must be a built copy of Ottla`);
   }
   await using stage = await Stage.open();
   const count = Math.ceil(WINDOWED_RECORDS * scale);
@@ -54,7 +61,7 @@ export async function streamsAgainst(baseline: string, scale: number): Promise<F
       last = await stage.committed(name, last.count + 1);
     return last;
   };
-  const start: Progress = { count: 0, atMs: 0 };
+  const start: Progress = { count: 0, atMs: 0, cpuMs: 0 };
   for (let [ours, theirs] = [start, start]; ;) {
     const [one, other] = await Promise.all([sample("ours", ours), sample("baseline", theirs)]);
     if (one.count >= count || other.count >= count) break;
@@ -72,25 +79,6 @@ export async function streamsAgainst(baseline: string, scale: number): Promise<F
     { name: "windowed count", unit: "records/s", values: rates.ours },
     { name: "windowed count of the baseline", unit: "records/s", values: rates.baseline },
   ];
-}
-
-/** The input is in order, so every record should be counted. The second half is timed. */
-export async function streamsKeyBy(scale: number): Promise<Figure[]> {
-  await using stage = await Stage.open();
-  const count = Math.ceil(KEY_BY_RECORDS * scale);
-  await stage.send(count, (index) => index % WINDOWED_KEYS);
-  const rates: number[] = [];
-  const counted: Figure[] = [];
-  for (const library of LIBRARIES) {
-    stage.start(await stage.command(library, "keyBy"));
-    // Each record has two offsets: one in the input, and one in the repartition topic.
-    const warm = await stage.committed(library, count);
-    rates.push(rateOf(warm, await stage.drained(library)) / 2);
-    const values = [await stage.counted(library)];
-    counted.push({ name: `counted by ${library}, of ${count}`, unit: "records", values });
-    await stage.kill();
-  }
-  return [ratio("keyBy and windowed count, against Kafka Streams", rates, "records/s"), ...counted];
 }
 
 /** Two new applications with a keyBy and a window. The second finds ten times the backlog. */
@@ -165,13 +153,4 @@ export async function streamsKeys(scale: number): Promise<Figure[]> {
     ratio(`memory with ${10 * keys} keys, against ${keys}`, [stage.peakMemory(), small], "MB"),
     { name: "count of new keys", unit: "records/s", values: [rate] },
   ];
-}
-
-function rateOf(from: Progress, to: Progress): number {
-  return (1_000 * (to.count - from.count)) / (to.atMs - from.atMs);
-}
-
-function ratio(name: string, [one = 0, other = 0]: readonly number[], unit: string): Figure {
-  const note = `${numberText(one)} and ${numberText(other)} ${unit}`;
-  return { name, unit: "x", values: [one / other], note };
 }

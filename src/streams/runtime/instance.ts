@@ -9,6 +9,7 @@ import { compareText } from "../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Plan } from "../plan.ts";
+import { BatchSends, LINGER_MS } from "./batch-sends.ts";
 import { CHECK_INTERVAL_MS } from "./clients.ts";
 import { CommitInterval } from "./core/commit-interval.ts";
 import { TaskAssignor, TIME_STORE } from "./core/task-assignor.ts";
@@ -100,6 +101,7 @@ export class Instance {
       transactionTimeoutMs: settings.transactionTimeoutMs,
       compressionType: settings.compressionType,
       allowAutoTopicCreation: false,
+      lingerMs: LINGER_MS,
       // Each topic's own limit decides which records are too large.
       maxRequestSize: LIMITS.batchBytes,
     });
@@ -281,7 +283,7 @@ export class Instance {
       stop,
       open: (end) => {
         tasks.restartBroken();
-        return new TaskIntake(parts, tasks, this.#counts, end);
+        return new TaskIntake(parts, tasks, this.#counts, end, new BatchSends(this.#producer));
       },
     });
     for (;;) {

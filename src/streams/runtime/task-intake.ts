@@ -9,6 +9,7 @@ import type { Timer } from "../../ports/clock.ts";
 import { OversizedBatch } from "../core/batch-size.ts";
 import type { BatchResult, OutputRecord } from "../plan.ts";
 import { explain, recordName } from "../processor/failures.ts";
+import type { BatchSends } from "./batch-sends.ts";
 import { isTooLargeFor } from "./record-limits.ts";
 import { DROP_COUNTS, noCounts, type RecordCounts } from "./status.ts";
 import type { Task, TaskParts } from "./task.ts";
@@ -16,8 +17,6 @@ import type { Tasks } from "./tasks.ts";
 
 /** A transaction commits early when its changed rows take this much memory. */
 const CHANGED_BYTES = 8 * 1024 * 1024;
-/** Backpressure: processing waits while the results of more batches are unacknowledged. */
-const IN_FLIGHT_BATCHES = 32;
 /** The share of the transaction's timeout for its batches. The rest is for the commit. */
 const DEADLINE_SHARE = 0.8;
 const REPEATING = "repeating a transaction in smaller batches";
@@ -30,14 +29,21 @@ export class TaskIntake implements Intake<Task> {
   readonly #counts = noCounts();
   readonly #included = new Set<Task>();
   readonly #deadline = new AbortController();
-  readonly #sends: Promise<unknown>[] = [];
+  readonly #sends: BatchSends;
   #timer: Timer | undefined;
   #startMs: number | undefined;
   #processingMs = 0;
   #hasAbandoned = false;
   #mayKeep = false;
 
-  constructor(parts: TaskParts, tasks: Tasks, totals: RecordCounts, end: AbortSignal) {
+  constructor(
+    parts: TaskParts,
+    tasks: Tasks,
+    totals: RecordCounts,
+    end: AbortSignal,
+    sends: BatchSends,
+  ) {
+    this.#sends = sends;
     this.#parts = parts;
     this.#tasks = tasks;
     this.#totals = totals;
@@ -51,7 +57,8 @@ export class TaskIntake implements Intake<Task> {
     )
       return undefined;
     if ([...this.#included].some(({ batchSize }) => batchSize.isSpent)) return undefined;
-    if (this.#sends.length > IN_FLIGHT_BATCHES) await this.#sends.shift();
+    const room = this.#sends.room();
+    if (room !== undefined) await room;
     const bytes = [...this.#included].reduce((sum, task) => sum + task.changedBytes, 0);
     if (bytes >= CHANGED_BYTES) return undefined;
     const task = await this.#tasks.next(this.#end, this.#included.size > 0);
@@ -86,12 +93,14 @@ export class TaskIntake implements Intake<Task> {
   }
 
   async beforeCommit(output: Output): Promise<void> {
-    // Every send must have ended before a task can restart.
-    const results = await Promise.allSettled(
-      [...this.#included].map((task) =>
-        task.sendChanges(output).catch((cause: unknown) => abortIfStopped(task, output, cause)),
-      ),
+    const tasks = [...this.#included];
+    await Promise.all(tasks.map((task) => task.storing));
+    const sent = tasks.map((task) =>
+      task.sendChanges(output).catch((cause: unknown) => abortIfStopped(task, output, cause)),
     );
+    this.#sends.flush();
+    // Every send must have ended before a task can restart.
+    const results = await Promise.allSettled(sent);
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
@@ -197,8 +206,7 @@ export class TaskIntake implements Intake<Task> {
       this.#counts[DROP_COUNTS[drop.reason]]++;
       this.#parts.warnings.onKept(drop, group);
     }
-    // The acknowledgements hold an object for each record, which must not be kept.
-    this.#sends.push(Promise.allSettled(sends).then(() => undefined));
+    this.#sends.add(sends);
     this.#counts.processed += processed;
     this.#counts.deadLetters += failures.length;
   }

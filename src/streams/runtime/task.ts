@@ -312,9 +312,14 @@ export class Task {
     return this.#processor?.describeBatch() ?? "its input";
   }
 
+  /** Resolves when the last commit's rows are on disk, or their write has failed. */
+  get storing(): Promise<void> {
+    return this.#storing;
+  }
+
+  /** Call it after `storing`. It gives the changes to the producer before it first waits. */
   async sendChanges(output: Output): Promise<void> {
     if (!this.#hasBatch) return;
-    await this.#storing;
     const changes = this.#running().takeChanges();
     this.#hasProgress ||= changes.length > 0;
     await this.#state.send(changes, output);

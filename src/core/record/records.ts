@@ -80,10 +80,25 @@ export function visitRecords(header: BatchHeader, section: Uint8Array, visit: Re
   }
 }
 
+/** Most records have the same header keys as the one before, and comparing costs less than decoding. */
+const lastHeaderKeys: string[] = [];
+const REMEMBERED_KEYS_COUNT = 16;
+
+function headerKey(bytes: Uint8Array, index: number): string {
+  const last = lastHeaderKeys[index] ?? "";
+  let same = 0;
+  while (same < bytes.length && bytes[same]! < 0x80 && bytes[same] === last.charCodeAt(same))
+    same++;
+  if (same === bytes.length && same === last.length) return last;
+  const key = decoder.decode(bytes);
+  if (index < REMEMBERED_KEYS_COUNT) lastHeaderKeys[index] = key;
+  return key;
+}
+
 function recordHeaders(reader: Reader, count: number): RecordHeader[] {
   const list: RecordHeader[] = [];
   for (let at = 0; at < count; at++) {
-    list.push({ key: decoder.decode(reader.take(reader.varint())), value: field(reader) });
+    list.push({ key: headerKey(reader.take(reader.varint()), at), value: field(reader) });
   }
   return list;
 }
@@ -109,7 +124,7 @@ export interface NewRecord {
 export type FieldValue = Uint8Array | string | null;
 
 interface EncodedHeader {
-  readonly key: Uint8Array;
+  readonly key: FieldValue;
   readonly value: Uint8Array | null;
 }
 
@@ -200,7 +215,7 @@ export class BatchBuilder {
       recordHeaders.length === 0
         ? NO_ENCODED_HEADERS
         : recordHeaders.map((header) => ({
-            key: encoder.encode(header.key),
+            key: prepareField(header.key),
             value: header.value,
           }));
     let size =

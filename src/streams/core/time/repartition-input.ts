@@ -14,7 +14,7 @@ import {
   watermarkAt,
 } from "./input.ts";
 import { describeProcessed, ProcessedRecords } from "./processed-records.ts";
-import { decodeNumbers, POSITION_HEADER, withOriginalTime } from "./stamps.ts";
+import { stampOf, withOriginalTime } from "./stamps.ts";
 
 const MIN_HELD_BYTES = 2 << 20;
 const MAX_HELD_BYTES = 8 << 20;
@@ -127,9 +127,7 @@ export class RepartitionInput implements Input {
     );
     for (const each of records) {
       const record = withOriginalTime(each);
-      const header = record.headers[0];
-      const [writer, aheadMs = 0] =
-        header?.key === POSITION_HEADER ? decodeNumbers(String(header.value)) : [];
+      const [writer, aheadMs = 0] = stampOf(record);
       const { offset } = record;
       const timeMs = record.timestamp + aheadMs;
       if (writer !== undefined && offset >= this.#end) awaited = Math.max(awaited, writer + 1);

@@ -13,6 +13,7 @@ import { type InputRecord, NO_TIME, type Watermark } from "./input.ts";
 export const POSITION_HEADER = "ottla.at";
 const ORIGINAL_TIME_HEADER = "ottla.dlq.timestamp";
 const RADIX = 36;
+const [COMMA, MINUS, DIGIT_0, LETTER_A] = [0x2c, 0x2d, 0x30, 0x61] as const;
 
 export interface Stamp {
   readonly key: string;
@@ -27,14 +28,31 @@ export function decodeNumbers(text: string): number[] {
   return text === "" ? [] : text.split(",").map((each) => Number.parseInt(each, RADIX) || 0);
 }
 
+/** As `decodeNumbers`, for a record's stamp, without making a string. A record without one has none. */
+export function stampOf({ headers }: InputRecord): number[] {
+  const value = headers[0]?.key === POSITION_HEADER ? headers[0].value : null;
+  if (value === null || value.length === 0) return [];
+  const numbers: number[] = [];
+  let [size, sign] = [0, 1];
+  for (const byte of value) {
+    if (byte === COMMA) {
+      numbers.push(sign * size);
+      [size, sign] = [0, 1];
+    } else if (byte === MINUS) sign = -1;
+    else size = size * RADIX + (byte >= LETTER_A ? byte - LETTER_A + 10 : byte - DIGIT_0);
+  }
+  numbers.push(sign * size);
+  return numbers;
+}
+
 export function positionStamp(writer: number, aheadMs: number, isQuiet = false): Stamp {
   const numbers = isQuiet ? [writer, aheadMs, 1] : [writer, aheadMs];
   return { key: POSITION_HEADER, value: utf8(encodeNumbers(numbers)) };
 }
 
 /** Whether an upstream task wrote the record without any input, as `closeAfterIdleMs` makes it do. */
-export function isQuietResult({ headers: [header] }: InputRecord): boolean {
-  return header?.key === POSITION_HEADER && decodeNumbers(String(header.value))[2] === 1;
+export function isQuietResult(record: InputRecord): boolean {
+  return stampOf(record)[2] === 1;
 }
 
 /** A window, join or `process` of one task that may have results left to emit. */

@@ -68,7 +68,7 @@ export class DueRows {
 
   /** Takes the key of the first row whose time is below `timeMs`. */
   take(timeMs: number): Binary | undefined {
-    while (this.#heap.size > 0 && this.#heap.peek()! < timedRow(timeMs)) {
+    while (this.#heap.size > 0 && numberOf(this.#heap.peek()!, 0) < timeMs) {
       const key = this.#heap.pop()!;
       if (this.#rows.get(key) !== undefined) return key;
     }

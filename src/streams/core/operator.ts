@@ -23,6 +23,8 @@ export interface Operator {
   horizon?(limit: number): Steps<number>;
   /** After `run`: until this position, time alone changes no result. It may be too early. */
   nextDue?(): Steps<number>;
+  /** Before a commit: writes the rows that it has changed only in its own memory. */
+  save?(): void;
   /** More rows were due than one batch may handle. */
   readonly hasBacklog?: boolean;
 }
@@ -74,7 +76,8 @@ export function* readDue(
 
 /** One store, including its uncommitted changes. */
 export interface Rows {
-  load(keys: readonly Binary[]): Steps;
+  /** Returns equal keys, with which `get` and `set` are fastest. */
+  load(keys: readonly Binary[]): Steps<readonly Binary[]>;
   /** Loads at most `limit` rows from the start of a range, and fewer if the task is slow. */
   loadRange(gte: Binary, lt: Binary, limit: number): Steps<LoadedRange>;
   /** No row of the range is below the returned key, which is `lt` for an empty range. */

@@ -80,8 +80,8 @@ export class TableHistory {
     return this.#hasLeftovers;
   }
 
-  load(events: readonly Event[]): Steps {
-    return this.#rows.load(events.flatMap(({ id }) => (id === null ? [] : keyedRow(id))));
+  *load(events: readonly Event[]): Steps {
+    yield* this.#rows.load(events.flatMap(({ id }) => (id === null ? [] : keyedRow(id))));
   }
 
   *add(updates: readonly Event[]): Steps {

@@ -59,10 +59,15 @@ export class BufferedRows implements Rows {
     return Math.max(0, this.#bytes - this.#changedBytes - this.#unstoredBytes);
   }
 
-  *load(keys: readonly Binary[]): Steps {
+  *load(keys: readonly Binary[]): Steps<readonly Binary[]> {
     const missing: Slot[] = [];
-    for (const key of keys) if (!this.#slots.has(key)) missing.push(this.#addSlot(key));
-    if (missing.length === 0) return;
+    const own = keys.map((key) => {
+      const slot = this.#slots.get(key);
+      if (slot !== undefined) return slot.key;
+      missing.push(this.#addSlot(key));
+      return key;
+    });
+    if (missing.length === 0) return own;
     const read = this.#state.getMany(
       this.#store,
       missing.map(({ key }) => bytesOf(key)),
@@ -71,6 +76,7 @@ export class BufferedRows implements Rows {
     values.forEach((value, index) => {
       if (value !== undefined) this.#fill(missing[index]!, value);
     });
+    return own;
   }
 
   *loadRange(gte: Binary, lt: Binary, most: number): Steps<LoadedRange> {

@@ -145,6 +145,7 @@ export class TaskProcessor implements Processor {
 
   takeChanges(): readonly StateChange[] {
     assert(this.#input === undefined, "only whole batches are committed");
+    for (const operator of this.#operators.values()) operator.save?.();
     const changes = [...this.#stores.values()].map((rows) => rows.takeChanges());
     return ([] as StateChange[]).concat(...changes);
   }

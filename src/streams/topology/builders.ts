@@ -185,11 +185,7 @@ class StoreBuilder {
 
 export class TableBuilder extends StoreBuilder implements Untyped<Table<unknown, unknown>> {
   toStream(): StreamBuilder {
-    return through(
-      [this],
-      "toStream",
-      stateless.map((value) => value),
-    );
+    return through([this], "toStream", stateless.merge());
   }
 
   join(other: unknown, joiner: unknown, options: unknown): TableBuilder {

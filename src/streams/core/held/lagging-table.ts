@@ -22,10 +22,11 @@ export class LaggingTable implements Pick<Rows, "load" | "get"> {
     this.#prefix = `r${side}`;
   }
 
-  *load(keys: readonly Binary[]): Steps {
+  *load(keys: readonly Binary[]): Steps<readonly Binary[]> {
     yield* this.#table.load(keys);
     yield* this.#loadRanges(keys);
     yield* this.#join.load(keys.flatMap((key) => this.#oldest(key) ?? []));
+    return keys;
   }
 
   get(key: Binary): Row | undefined {
@@ -58,7 +59,7 @@ export class LaggingTable implements Pick<Rows, "load" | "get"> {
     return replaced;
   }
 
-  #loadRanges(keys: readonly Binary[]): Steps {
+  #loadRanges(keys: readonly Binary[]): Steps<unknown> {
     return this.#join.load(keys.map((key) => this.#prefix + key));
   }
 

@@ -112,6 +112,9 @@ export class SessionAggregate implements Operator {
     }
     this.#time.finish(events.length + due.length > 0);
     yield* this.#close(batch);
+  }
+
+  save(): void {
     this.#spans.save();
   }
 
@@ -148,11 +151,11 @@ export class SessionAggregate implements Operator {
       return;
     for (const span of touched) {
       rows.set(rowOf(id, span), undefined);
-      spans.splice(spans.indexOf(span), 1);
+      this.#spans.splice(id, spans.indexOf(span), 1);
       if (startMs === endMs) continue;
       batch.emit(event, { startMs: span[0], endMs: span[1], value: null }, span[1]);
     }
-    spans.splice(spans.findLastIndex(([, end]) => end < endMs) + 1, 0, [startMs, endMs]);
+    this.#spans.splice(id, spans.findLastIndex(([, end]) => end < endMs) + 1, 0, [startMs, endMs]);
     const key = rowOf(id, [startMs, endMs]);
     rows.set(key, { timestamp: endMs, data: data as Binary });
     this.#closing.add(key);
@@ -167,7 +170,7 @@ export class SessionAggregate implements Operator {
       const { data, timestamp: endMs } = store.rows.get(due)!;
       const id = afterNumbers(due, 2);
       store.rows.set(due, undefined);
-      this.#spans.of(id).shift();
+      this.#spans.splice(id, 0, 1);
       this.#closedEndMs.set(id, endMs);
       const row = yield* readDue(batch, store.key, store.value, dueOwner(id, endMs, data));
       if (row === FAILED) continue;

@@ -50,7 +50,9 @@ export function selectKey(selector: Mapper): Operator {
 
 export function merge(): Operator {
   return immediate((batch, inputs) => {
-    for (const { event } of interleave(inputs, batch.step)) batch.emit(event, event.value);
+    const events =
+      inputs.length === 1 ? inputs[0]! : interleave(inputs, batch.step).map(({ event }) => event);
+    for (const event of events) batch.emit(event, event.value);
   });
 }
 

@@ -44,6 +44,23 @@ const REPORTED = "r";
 
 const sideOf = (isLeft: boolean, id: Binary): Binary => (isLeft ? "l" : "r") + id;
 
+/** A record with a key and a value, and the names of its key's two lists. */
+interface Joining extends Arrival {
+  readonly own: Binary;
+  readonly other: Binary;
+}
+
+/** How many of these ascending times are below `timeMs`. */
+function countBelow(times: readonly number[], timeMs: number): number {
+  let low = 0;
+  for (let high = times.length; low < high;) {
+    const middle = (low + high) >> 1;
+    if (times[middle]! < timeMs) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 export class StreamJoin implements Operator {
   readonly #store: JoinStore;
   readonly #rule: StreamJoinRule;
@@ -93,15 +110,18 @@ export class StreamJoin implements Operator {
   *run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps {
     const { isLeftJoin, joiner } = this.#rule;
     const arrivals = interleave(inputs, batch.step);
-    const hasDue = yield* this.#load(
-      arrivals.filter(({ event }) => event.id !== null && event.value !== null),
-      batch.idleMs,
-    );
+    const joining = arrivals
+      .filter(({ event }) => event.id !== null && event.value !== null)
+      .map(({ event, isLeft }): Joining => {
+        const id = event.id!;
+        return { event, isLeft, own: sideOf(isLeft, id), other: sideOf(!isLeft, id) };
+      });
+    const hasDue = yield* this.#load(joining, batch.idleMs);
     if (hasDue || arrivals.length > 0) yield* this.#loadCompleteFrom();
-    for (const arrival of arrivals) {
-      const { event, isLeft } = arrival;
+    let next = 0;
+    for (const { event, isLeft } of arrivals) {
       this.#time.observe(event);
-      yield* this.#close(batch);
+      if (isLeftJoin) yield* this.#close(batch);
       if (event.value === null || (event.id === null && !(isLeft && isLeftJoin))) {
         batch.drop(event, "null");
       } else if (event.id === null) {
@@ -109,12 +129,15 @@ export class StreamJoin implements Operator {
         if (value !== FAILED) batch.emit(event, value);
         yield;
       } else {
-        yield* this.#join(batch, arrival);
+        yield* this.#join(batch, joining[next++]!);
       }
     }
     this.#time.finish(hasDue || arrivals.length > 0);
     yield* this.#close(batch);
     this.#expire();
+  }
+
+  save(): void {
     this.#timestamps.save();
   }
 
@@ -131,8 +154,7 @@ export class StreamJoin implements Operator {
   }
 
   /** Returns whether any row is due. */
-  *#load(arrivals: readonly Arrival[], idleMs: number): Steps<boolean> {
-    const events = arrivals.map(({ event }) => event);
+  *#load(arrivals: readonly Joining[], idleMs: number): Steps<boolean> {
     const endTimeMs = yield* this.#time.load(idleMs);
     let kept = timedRow(this.#keptFromMs(endTimeMs));
     let closesAny = false;
@@ -144,11 +166,12 @@ export class StreamJoin implements Operator {
       if (closing.end < kept) kept = closing.end;
     }
     const due = yield* this.#expiring.load(kept);
-    yield* this.#timestamps.load([
-      ...events.flatMap(({ id }) => [sideOf(true, id!), sideOf(false, id!)]),
-      ...due.map((key) => afterNumbers(key, 2)),
-    ]);
-    yield* this.#store.rows.load(arrivals.flatMap((arrival) => this.#partnersOf(arrival)));
+    const sides = due.map((key) => afterNumbers(key, 2));
+    for (const { other, own } of arrivals) sides.push(own, other);
+    yield* this.#timestamps.load(sides);
+    const partners: Binary[] = [];
+    for (const arrival of arrivals) for (const key of this.#partnersOf(arrival)) partners.push(key);
+    yield* this.#store.rows.load(partners);
     return closesAny || due.length > 0;
   }
 
@@ -164,27 +187,25 @@ export class StreamJoin implements Operator {
     this.#completeFromMs = row.timestamp;
   }
 
-  #partnersOf({ event, isLeft }: Arrival): Binary[] {
-    const side = sideOf(!isLeft, event.id!);
-    const timestamps = this.#timestamps.of(side);
+  #partnersOf({ event: { timestamp }, other }: Joining): Binary[] {
+    const { withinMs } = this.#rule;
+    const times = this.#timestamps.of(other);
     const keys: Binary[] = [];
-    const keptFromMs = this.#keptFromMs();
     let nth = 0;
-    timestamps.forEach((timestamp, index) => {
-      if (timestamp < keptFromMs || Math.abs(timestamp - event.timestamp) > this.#rule.withinMs)
-        return;
-      nth = timestamp === timestamps[index - 1] ? nth + 1 : 0;
-      keys.push(timedRow(timestamp, sortable(nth) + side));
-    });
+    let at = countBelow(times, Math.max(this.#keptFromMs(), timestamp - withinMs));
+    for (; at < times.length && times[at]! <= timestamp + withinMs; at++) {
+      nth = keys.length > 0 && times[at] === times[at - 1] ? nth + 1 : 0;
+      keys.push(timedRow(times[at]!, sortable(nth) + other));
+    }
     return keys;
   }
 
-  *#join(batch: Batch, arrival: Arrival): Steps {
-    const { event, isLeft } = arrival;
+  *#join(batch: Batch, arrival: Joining): Steps {
+    const { event, isLeft, own } = arrival;
     const { left, right, rows } = this.#store;
     const { isLeftJoin, joiner, withinMs } = this.#rule;
     const found = this.#partnersOf(arrival);
-    const partners = found.filter((key) => rows.get(key)!.data !== REPORTED);
+    const partners = isLeftJoin ? found.filter((key) => rows.get(key)!.data !== REPORTED) : found;
     const isOpen =
       event.timestamp >= Math.max(this.#completeFromMs, this.#time.earliestMs() - withinMs);
     if (!isOpen || partners.length < found.length) batch.drop(event, "late", this.#time.nowMs);
@@ -193,7 +214,7 @@ export class StreamJoin implements Operator {
     const mark = isOpen && isLeft && isLeftJoin && partners.length === 0 ? UNMATCHED : SETTLED;
     const encoded = yield (isLeft ? left : right).write(event.value, event);
     if (encoded === FAILED) return;
-    const timestamps = this.#timestamps.of(sideOf(isLeft, event.id!));
+    const timestamps = this.#timestamps.of(own);
     if ((yield left.admitItem(timestamps, event.timestamp, event)) === FAILED) return;
     this.#keep(arrival, mark + (encoded as Binary));
     for (const key of partners) {
@@ -208,13 +229,11 @@ export class StreamJoin implements Operator {
     }
   }
 
-  #keep({ event: { id, timestamp }, isLeft }: Arrival, data: Binary): void {
-    const side = sideOf(isLeft, id!);
-    const timestamps = this.#timestamps.of(side);
-    const last = timestamps.findLastIndex((each) => each <= timestamp);
-    const nth = last - timestamps.findLastIndex((each) => each < timestamp);
-    timestamps.splice(last + 1, 0, timestamp);
-    const key = timedRow(timestamp, sortable(nth) + side);
+  #keep({ event: { timestamp }, own }: Joining, data: Binary): void {
+    const times = this.#timestamps.of(own);
+    const at = countBelow(times, timestamp + 1);
+    const key = timedRow(timestamp, sortable(at - countBelow(times, timestamp)) + own);
+    this.#timestamps.splice(own, at, 0, timestamp);
     this.#store.rows.set(key, { timestamp, data });
     this.#expiring.add(key);
     if (data[0] === UNMATCHED) this.#closing?.add(key);
@@ -224,7 +243,7 @@ export class StreamJoin implements Operator {
     const keptMs = this.#keptFromMs();
     for (let due = this.#expiring.take(keptMs); due; due = this.#expiring.take(keptMs)) {
       this.#store.rows.set(due, undefined);
-      this.#timestamps.of(afterNumbers(due, 2)).shift();
+      this.#timestamps.splice(afterNumbers(due, 2), 0, 1);
     }
   }
 

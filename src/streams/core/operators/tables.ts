@@ -57,18 +57,21 @@ export function sourceTable(store: Store, isJoined: boolean): Operator {
 export function aggregate(store: Store, { initial, add }: Aggregator): Operator {
   return {
     *run(batch, [events = []]): Steps {
-      yield* loadKeys(store, events);
+      const keys = yield* loadKeys(store, events);
+      let next = 0;
       for (const event of events) {
-        if (event.id === null || event.value === null) {
+        const key = event.id === null ? undefined : keys[next++];
+        if (key === undefined || event.value === null) {
           batch.drop(event, "null");
           continue;
         }
-        const row = store.rows.get(keyedRow(event.id));
+        const row = store.rows.get(key);
         const before = row === undefined ? initial() : yield store.value.read(row.data, event);
         if (before === FAILED) continue;
         const value = batch.call(event, () => add(before, event.value, infoOf(event)));
         if (value === FAILED) continue;
-        yield* write(store, batch, event, value, latest(event, row));
+        const data = yield encoded(store, event, value);
+        write(store, batch, { cause: event, key, replaced: row, value, data }, latest(event, row));
       }
     },
   };
@@ -87,7 +90,9 @@ export function streamTableJoin(
     },
     *run(batch, [events = [], updates = []]): Steps {
       const history = offered && (yield* offered.shared.isInUse()) ? offered : undefined;
-      const nextUpdates = yield* updatesAfter(batch, events, table, updates);
+      const keys = yield* loadKeys(table, events);
+      let keyed = 0;
+      const nextUpdates = updatesAfter(batch, events, updates);
       if (history?.isFirst) yield* history.shared.add(updates);
       if (history) yield* history.shared.load(events);
       for (const { event, isLeft } of interleave([events, updates], batch.step, AT_EMISSION)) {
@@ -95,12 +100,13 @@ export function streamTableJoin(
           order.onUpdate(batch, event);
           continue;
         }
-        if (event.value === null || (event.id === null && !isLeftJoin)) {
+        const key = event.id === null ? undefined : keys[keyed++];
+        if (event.value === null || (key === undefined && !isLeftJoin)) {
           batch.drop(event, "null");
           continue;
         }
         const next = nextUpdates.get(event);
-        const latest = rowSeenBy(event, table, next);
+        const latest = rowSeenBy(key, table, next);
         const row =
           history && event.id !== null
             ? yield* history.shared.find(event, history.time, latest, next)
@@ -128,15 +134,19 @@ export function tableTableJoin(
   return {
     *run(batch, [lefts = [], rights = []]): Steps {
       const [left, right] = [tableOf(0), tableOf(1)];
-      const nextRights = yield* updatesAfter(batch, lefts, right, rights);
-      const nextLefts = yield* updatesAfter(batch, rights, left, lefts);
+      yield* loadKeys(right, lefts);
+      yield* loadKeys(left, rights);
+      const nextRights = updatesAfter(batch, lefts, rights);
+      const nextLefts = updatesAfter(batch, rights, lefts);
       yield* loadKeys(result, [...lefts, ...rights]);
       for (const { event, isLeft } of interleave([lefts, rights], batch.step)) {
         const next = (isLeft ? nextRights : nextLefts).get(event);
-        const row = rowSeenBy(event, isLeft ? right : left, next);
+        const key = keyedRow(event.id!);
+        const row = rowSeenBy(key, isLeft ? right : left, next);
         const isEffective = event.value !== null || event.replaced !== undefined;
+        const replaced = result.rows.get(key);
         // One record can delete the key on both sides before the join sees either.
-        const isJoined = result.rows.get(keyedRow(event.id!)) !== undefined && event.value === null;
+        const isJoined = replaced !== undefined && event.value === null;
         if (row === undefined && !(isLeftJoin ? isLeft && isEffective : isJoined)) continue;
         const other =
           row === undefined ? null : yield (isLeft ? right : left).value.read(row.data, event);
@@ -144,7 +154,9 @@ export function tableTableJoin(
         const [one, two] = isLeft ? [event.value, other] : [other, event.value];
         const isDeleted = one === null || (two === null && !isLeftJoin);
         const value = isDeleted ? null : batch.call(event, () => joiner(one, two));
-        if (value !== FAILED) yield* write(result, batch, event, value, latest(event, row));
+        if (value === FAILED) continue;
+        const data = yield encoded(result, event, value);
+        write(result, batch, { cause: event, key, replaced, value, data }, latest(event, row));
       }
     },
   };
@@ -188,16 +200,15 @@ export function globalJoin(table: GlobalRows, keyOf: Mapper, rule: JoinRule): Op
   };
 }
 
-/** Loads the table's rows for the events, and finds the first update of each event's key after it. */
-function* updatesAfter(
+/** Finds the first update of each event's key after it. */
+function updatesAfter(
   batch: Batch,
   events: readonly Event[],
-  table: TableView,
   updates: readonly Event[],
-): Steps<ReadonlyMap<Event, Event | undefined>> {
-  yield* loadKeys(table, events);
+): ReadonlyMap<Event, Event | undefined> {
   const byKey = new Map<Binary, Event>();
   const found = new Map<Event, Event | undefined>();
+  if (updates.length === 0) return found;
   for (const { event, isLeft } of interleave(
     [events, updates],
     batch.step,
@@ -212,29 +223,42 @@ function* updatesAfter(
 }
 
 /** The table's row as it was when the event arrived. The store already has all updates of the batch. */
-function rowSeenBy({ id }: Event, table: TableView, next: Event | undefined): Row | undefined {
+function rowSeenBy(
+  key: Binary | undefined,
+  table: TableView,
+  next: Event | undefined,
+): Row | undefined {
   if (next !== undefined) return next.replaced;
-  return id === null ? undefined : table.rows.get(keyedRow(id));
+  return key === undefined ? undefined : table.rows.get(key);
 }
 
-export function loadKeys({ rows }: TableView, events: readonly Event[]): Steps {
-  return rows.load(events.filter(({ id }) => id !== null).map(({ id }) => keyedRow(id!)));
+/** Returns the key of the row of each event that has a key. */
+export function loadKeys({ rows }: TableView, events: readonly Event[]): Steps<readonly Binary[]> {
+  const keys: Binary[] = [];
+  for (const { id } of events) if (id !== null) keys.push(keyedRow(id));
+  return rows.load(keys);
 }
 
-/** Stores and emits an update. A null value deletes the row. */
-function* write(
-  store: Store,
-  batch: Batch,
-  cause: Event,
-  value: unknown,
-  timestamp: number,
-): Steps {
-  const key = keyedRow(cause.id!);
-  const isDeleted = value === null || value === undefined;
-  const data = yield isDeleted ? store.value.admit("", cause) : store.value.write(value, cause);
+interface Update {
+  readonly cause: Event;
+  readonly key: Binary;
+  readonly replaced: Row | undefined;
+  /** Null deletes the row. */
+  readonly value: unknown;
+  /** The settled result of `encoded`. */
+  readonly data: unknown;
+}
+
+function encoded(store: Store, cause: Event, value: unknown): unknown {
+  return (value ?? null) === null ? store.value.admit("", cause) : store.value.write(value, cause);
+}
+
+/** Stores and emits an update. */
+function write(store: Store, batch: Batch, update: Update, timestamp: number): void {
+  const { cause, data, key, replaced, value } = update;
   if (data === FAILED) return;
-  batch.emit(cause, value, timestamp).replaced = store.rows.get(key);
-  store.rows.set(key, isDeleted ? undefined : { timestamp, data: data as Binary });
+  batch.emit(cause, value, timestamp).replaced = replaced;
+  store.rows.set(key, (value ?? null) === null ? undefined : { timestamp, data: data as Binary });
 }
 
 function latest(event: Event, row: Row | undefined): number {

@@ -96,8 +96,7 @@ export class TimeWindowAggregate implements Operator {
     const endTimeMs = yield* this.#time.load(batch.idleMs);
     if (this.#emitsFinal) yield* this.#loadClosing(endTimeMs);
     const closesAny = this.#firstOpen(endTimeMs) > this.#firstOpen();
-    const keys = this.#rowKeys(events);
-    yield* rows.load(keys);
+    const keys = yield* rows.load(this.#rowKeys(events));
     yield* this.#close(batch);
     let next = 0;
     for (const event of events) {
@@ -144,11 +143,14 @@ export class TimeWindowAggregate implements Operator {
   /** One key for each window of each event, in the order in which `run` visits them. */
   #rowKeys(events: readonly Event[]): Binary[] {
     const keys: Binary[] = [];
+    let last = { startMs: -1, prefix: "" };
     for (const { id, timestamp } of events) {
       if (id === null) continue;
       let startMs = firstStart(this.#windows, timestamp);
-      for (; startMs <= timestamp; startMs += this.#windows.advanceMs)
-        keys.push(timedRow(startMs, id));
+      for (; startMs <= timestamp; startMs += this.#windows.advanceMs) {
+        if (startMs !== last.startMs) last = { startMs, prefix: timedRow(startMs) };
+        keys.push(last.prefix + id);
+      }
     }
     return keys;
   }

@@ -94,6 +94,7 @@ interface StatefulFields {
   readonly needsOrder?: boolean;
   /** It has windows or timers. */
   readonly usesTime?: boolean;
+  readonly graceMs?: number;
   /** If time makes it emit to this reader: how far a result's timestamp can be behind its time. */
   readonly holdsMs?: (reader: { readonly label: string }) => number | undefined;
   readonly operator: (task: TaskParts, step: StatefulStep) => Operator;

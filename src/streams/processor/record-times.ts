@@ -9,7 +9,7 @@ import type { SourceTime } from "./graph.ts";
 import type { Formats } from "./naming.ts";
 import type { TimeSlice } from "./time-slice.ts";
 
-const MAX_AHEAD_MS = 60_000;
+export const MAX_AHEAD_MS = 60_000;
 /** Ten years. */
 export const MAX_BEHIND_MS = 3_653 * 86_400_000;
 /** How many of each partition's last records show the newest time of a topic. */

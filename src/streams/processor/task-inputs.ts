@@ -5,16 +5,25 @@ import type { Steps } from "../core/operator.ts";
 import type { HistoryReader } from "../core/table-history.ts";
 import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/time/input.ts";
 import { InputMerge, type Taken } from "../core/time/input-merge.ts";
+import { Jumps } from "../core/time/jumps.ts";
 import { heldBytesOf, RepartitionInput } from "../core/time/repartition-input.ts";
 import { decodeNote, encodeNote, outletId } from "../core/time/stamps.ts";
 import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
 import { type MarkIdle, TopicInput } from "../core/time/topic-input.ts";
 import type { AwaitedInput, Inputs, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
+import { binaryOf } from "./formats.ts";
 import { isTableSource, type LookupStep, type SourceStep, type Step } from "./graph.ts";
 import type { KeyPlacement } from "./key-placement.ts";
 import type { Naming } from "./naming.ts";
-import { isBefore, MAX_BEHIND_MS, newestOf, refuseOld, timedEntries } from "./record-times.ts";
+import {
+  isBefore,
+  MAX_AHEAD_MS,
+  MAX_BEHIND_MS,
+  newestOf,
+  refuseOld,
+  timedEntries,
+} from "./record-times.ts";
 import { TimeSlice } from "./time-slice.ts";
 import type { Timing } from "./timing.ts";
 
@@ -29,6 +38,8 @@ interface TaskSource {
   readonly notedMs: number;
   /** Infinite where an old time can harm nothing. */
   readonly maxBehindMs: number;
+  /** Undefined where a time that is ahead makes no record late. */
+  readonly jumps: Jumps | undefined;
   /** The topics whose largest times an idle input gives way to. */
   readonly linked: readonly { readonly topic: string; readonly isOwn: boolean }[];
   /** See `Timing.pendingForMs`. */
@@ -193,7 +204,10 @@ export class TaskInputs implements Inputs {
   }
 
   wanted(topic: string): number | "next" | undefined {
-    return this.#sources.get(topic)!.input.wanted();
+    const { input, jumps } = this.#sources.get(topic)!;
+    if (jumps?.waitingOffset !== undefined && !this.#options.hasUnfetched(topic))
+      (input as TopicInput).add(jumps.judge([], true));
+    return input.wanted();
   }
 
   seek(topic: string, offset: number): void {
@@ -222,7 +236,8 @@ export class TaskInputs implements Inputs {
   }
 
   pendingOffset(topic: string): number | undefined {
-    return this.#sources.get(topic)!.input.pendingOffset;
+    const { input, jumps } = this.#sources.get(topic)!;
+    return input.pendingOffset ?? jumps?.waitingOffset;
   }
 
   positionMs(topic: string): number {
@@ -387,7 +402,7 @@ export class TaskInputs implements Inputs {
   /** Returns how many entries it has queued: none while the topic's newest time is being looked up. */
   *#queue(input: TopicInput, entries: Entry[], wallMs: number): Steps<number> {
     const { topic } = input;
-    const { maxBehindMs } = this.#sources.get(topic)!;
+    const { jumps, maxBehindMs } = this.#sources.get(topic)!;
     const { newestMs, tasksOf } = this.#options;
     // No time is too old unless it is that far behind the clock, so ordinary input asks nothing.
     if (maxBehindMs < wallMs && entries.some((entry) => isBefore(entry, wallMs - maxBehindMs))) {
@@ -397,8 +412,9 @@ export class TaskInputs implements Inputs {
       refuseOld(entries, Math.min(knownMs, wallMs), maxBehindMs);
     }
     this.#placement.check(topic, entries, tasksOf(topic));
-    input.add(entries);
-    return entries.length;
+    const { length } = entries;
+    input.add(jumps?.judge(entries, false) ?? entries);
+    return length;
   }
 
   async #newestOf(topic: string, records: readonly InputRecord[]): Promise<number> {
@@ -418,11 +434,14 @@ export class TaskInputs implements Inputs {
     const { keepsOffsetOrder, writersOf } = this.#options;
     const writers = (): number =>
       this.#isOrdered ? (writersOf?.(topic) ?? tasksOf(this.#naming.topic(upstream!))) : 0;
+    const toleranceMs = (step.time.maxAheadMs ?? MAX_AHEAD_MS) + timing.graceMs(step);
+    const jumps =
+      !upstream && timing.usesTime(step) ? new Jumps(toleranceMs, clockMs, binaryOf) : undefined;
     const input = upstream
       ? new RepartitionInput(topic, { writers, keepsOffsetOrder, heldBytes, offset, saved })
       : new TopicInput(
           topic,
-          () => hasUnfetched(topic),
+          () => hasUnfetched(topic) || jumps?.waitingOffset !== undefined,
           isTableSource(step) && !timing.usesTime(step),
         );
     input.seenMs = seenMs;
@@ -438,6 +457,7 @@ export class TaskInputs implements Inputs {
       clock,
       notedMs: clockMs,
       maxBehindMs: needsRightPast ? (step.time.maxBehindMs ?? MAX_BEHIND_MS) : Infinity,
+      jumps,
       linked,
       pendingForMs: timing.pendingForMs(step),
     };

@@ -85,6 +85,12 @@ export class Timing {
     );
   }
 
+  /** The longest that a step which follows this source's time accepts a record that is out of order. */
+  graceMs(source: Step): number {
+    const own = this.#steps.filter((each) => this.timelineOf(each) === this.timelineOf(source));
+    return Math.max(0, ...own.map(({ graceMs = 0 }) => graceMs));
+  }
+
   /** Whether a source's time only orders its records among those of other partitions or topics. */
   onlyOrders(source: Step): boolean {
     const steps = this.#steps.filter((each) => this.#linked.of(each) === this.#linked.of(source));

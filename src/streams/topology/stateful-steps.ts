@@ -122,6 +122,7 @@ function timeWindowSteps(given: unknown): AggregateDefiner {
       closeAfterIdleMs,
       needsOrder: true,
       usesTime: true,
+      graceMs,
       holdsMs: ({ label }) => (label === "final" ? sizeMs + graceMs : undefined),
       store: {
         ...tableStore(name, aggregator.value, `windows of ${sizeMs} ms every ${advanceMs} ms`),
@@ -158,6 +159,7 @@ function sessionSteps(given: unknown): AggregateDefiner {
       closeAfterIdleMs,
       needsOrder: true,
       usesTime: true,
+      graceMs,
       // The update that removes a session also has the timestamp of its end.
       holdsMs: () => gapMs + graceMs + 1,
       store: { ...tableStore(name, value, "sessions"), findWindows: findSessions },
@@ -194,6 +196,7 @@ export function streamJoinStep(rule: JoinRule, options: unknown): StatefulDefini
     label: joinLabel(rule),
     needsOrder: true,
     usesTime: true,
+    graceMs: times.graceMs,
     closeAfterIdleMs,
     holdsMs: () => (rule.isLeftJoin ? times.withinMs + times.graceMs + 1 : undefined),
     store: { name, layout: "the inputs of a join", value: left },

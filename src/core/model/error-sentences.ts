@@ -24,6 +24,21 @@ export function sizeRefusalIn(message: string): SizeRefusal | undefined {
   return { topic, key, allowedBytes: Number(allowed) };
 }
 
+/** Reads a producer's error, which starts with the partition. `outOfRange` writes the rest. */
+export function timestampRefusalIn(
+  message: string,
+): { readonly topic: string; readonly maxTimestamp: number } | undefined {
+  const [, topic, allowed] =
+    /^([\w.-]+)-\d+: .*timestamp\.after\.max\.ms allows at most (\d+)/.exec(message) ?? [];
+  return topic === undefined ? undefined : { topic, maxTimestamp: Number(allowed) };
+}
+
+/** The shortest retention among the topic limits that refused a new topic. `violationsOf` names them. */
+export function retentionLimitIn(message: string): number | undefined {
+  const limits = [...message.matchAll(/allows a retention of at most \w+ \(retention\.ms=(\d+)\)/g)];
+  return limits.length === 0 ? undefined : Math.min(...limits.map(([, ms]) => Number(ms)));
+}
+
 /** The producer whose open transaction causes UNSTABLE_OFFSET_COMMIT. Brokers name it since 0.2.0. */
 export function pendingProducerIdIn(message: string): number | undefined {
   const id = /of producer (\d+) /.exec(message)?.[1];

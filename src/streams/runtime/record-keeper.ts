@@ -3,6 +3,7 @@ import { deadLetterOf } from "../../client/consumer/dead-letters.ts";
 import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { recordBytes } from "../../client/producer/core/producer-core.ts";
 import type { ProducerRecord } from "../../client/producer/producer.ts";
+import { retentionLimitIn } from "../../core/model/error-sentences.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { RECORD_HEADERS_COUNT } from "../../core/record/record-rules.ts";
@@ -16,8 +17,6 @@ import type { Settings } from "./options.ts";
 const CAUSE = { bytes: 8 * 1024, headers: 16 } as const;
 const LIMIT_CONFIGS = { "max.message.bytes": LIMITS.batchBytes } as const;
 
-/** `violationsOf` writes the sentence. */
-const RETENTION_LIMIT = /allows a retention of at most \w+ \(retention\.ms=(\d+)\)/g;
 
 export class RecordKeeper {
   readonly #clients: Clients;
@@ -37,9 +36,9 @@ export class RecordKeeper {
       await this.#create(KEPT_TOPIC.configs["retention.ms"], signal);
     } catch (thrown) {
       // Reading the administrator's limits would need a right on the cluster.
-      const limits = [...toOttlaError(thrown).message.matchAll(RETENTION_LIMIT)];
-      if (limits.length === 0) throw thrown;
-      await this.#create(Math.min(...limits.map(([, ms]) => Number(ms))), signal);
+      const limitMs = retentionLimitIn(toOttlaError(thrown).message);
+      if (limitMs === undefined) throw thrown;
+      await this.#create(limitMs, signal);
     }
   }
 

@@ -1,11 +1,11 @@
 /**
- * The largest record and the latest timestamp of each topic that an instance writes. A limit is learned from the broker's
- * refusal, because an application needs no right to read the settings of its outputs. The repeated
- * transaction then finds the input that is to blame.
+ * The largest record and the latest timestamp of each topic that an instance writes. A limit is learned
+ * from the broker's refusal, because an application needs no right to read the settings of its outputs.
+ * The repeated transaction then finds the input that is to blame.
  */
 import type { ClientEnvironment } from "../../client/environment.ts";
 import type { Compression } from "../../core/model/compression.ts";
-import { sizeRefusalIn } from "../../core/model/error-sentences.ts";
+import { sizeRefusalIn, timestampRefusalIn } from "../../core/model/error-sentences.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { BATCH_HEADER_BYTES } from "../../core/record/batch.ts";
@@ -18,8 +18,6 @@ const FRAME_BYTES = BATCH_HEADER_BYTES + 32;
 const COMPRESSION_MARGIN = 1.01;
 /** A limit is then forgotten, because it may have been raised. */
 const KEEP_MS = 60_000;
-/** A producer's error starts with the partition, and `outOfRange` writes the rest. */
-const TIMESTAMP_REFUSAL = /^([\w.-]+)-\d+: .*timestamp\.after\.max\.ms allows at most (\d+)/;
 
 interface Learned {
   readonly key: string;
@@ -91,10 +89,10 @@ export class RecordLimits {
 
   /** A second refusal is not about a result, because no result above the limit is sent. */
   #learnTimestamp(message: string): boolean {
-    const [, topic, allowed] = TIMESTAMP_REFUSAL.exec(message) ?? [];
-    if (topic === undefined || this.#timestamps.has(topic)) return false;
+    const refusal = timestampRefusalIn(message);
+    if (refusal === undefined || this.#timestamps.has(refusal.topic)) return false;
     const atMs = this.#environment.clock.monotonicMs();
-    this.#timestamps.set(topic, { maxTimestamp: Number(allowed), atMs });
+    this.#timestamps.set(refusal.topic, { maxTimestamp: refusal.maxTimestamp, atMs });
     return true;
   }
 

@@ -208,9 +208,11 @@ export class StreamJoin implements Operator {
     const partners = isLeftJoin ? found.filter((key) => rows.get(key)!.data !== REPORTED) : found;
     const isOpen =
       event.timestamp >= Math.max(this.#completeFromMs, this.#time.earliestMs() - withinMs);
-    if (!isOpen || partners.length < found.length) batch.drop(event, "late", this.#time.nowMs);
+    const isStored = event.timestamp >= this.#keptFromMs();
+    if (!isOpen || partners.length < found.length)
+      batch.drop(event, "late", this.#time.nowMs, isStored);
     // A late record still joins the partners that are left, which would otherwise be reported as unmatched.
-    if (event.timestamp < this.#keptFromMs()) return;
+    if (!isStored) return;
     const mark = isOpen && isLeft && isLeftJoin && partners.length === 0 ? UNMATCHED : SETTLED;
     const encoded = yield (isLeft ? left : right).write(event.value, event);
     if (encoded === FAILED) return;

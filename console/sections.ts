@@ -47,6 +47,12 @@ export const SECTIONS: readonly Section[] = [
     load: async () => (await import("./pages/queues/queues.tsx")).QueuesSection,
   },
   {
+    path: "streams",
+    label: "Streams",
+    icon: "streams",
+    load: async () => (await import("./pages/streams/applications.tsx")).StreamsSection,
+  },
+  {
     path: "schedules",
     label: "Schedules",
     icon: "schedules",

@@ -4,3 +4,4 @@ export type * from "../../src/api/http/v1/contract.ts";
 export type * from "../../src/api/http/v1/operations-contract.ts";
 export type * from "../../src/api/http/v1/queues-contract.ts";
 export type * from "../../src/api/http/v1/schedules-contract.ts";
+export type * from "../../src/api/http/v1/streams-contract.ts";

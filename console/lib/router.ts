@@ -57,6 +57,8 @@ export const groupHref = (id: string): string => idHref("groups", id);
 
 export const queueHref = (id: string): string => idHref("queues", id);
 
+export const applicationHref = (id: string): string => href(["streams", id]);
+
 export function navigate(to: string, { replace = false } = {}): void {
   const url = new URL(to, location.href);
   if (replace || url.href === location.href) history.replaceState(null, "", url);

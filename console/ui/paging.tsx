@@ -80,3 +80,35 @@ export function Pager(props: {
     </div>
   );
 }
+
+/** Pages through a list by cursors. `cursors` has one for each page after the first, up to the one that is shown. */
+export function CursorPager(props: {
+  cursors: readonly string[];
+  next: string | null;
+  onChange: (cursors: readonly string[]) => void;
+  labels: readonly [previous: string, next: string];
+}): VNode | null {
+  const { cursors, next, onChange, labels } = props;
+  if (next === null && cursors.length === 0) return null;
+  return (
+    <span class="row">
+      <Button
+        compact
+        iconOnly
+        icon="left"
+        label={labels[0]}
+        disabled={cursors.length === 0}
+        onClick={() => onChange(cursors.slice(0, -1))}
+      />
+      Page {number(cursors.length + 1)}
+      <Button
+        compact
+        iconOnly
+        icon="right"
+        label={labels[1]}
+        disabled={next === null || next === cursors.at(-1)}
+        onClick={() => onChange([...cursors, next ?? ""])}
+      />
+    </span>
+  );
+}

@@ -28,6 +28,7 @@ import { rootCommand } from "./root-command.ts";
 import { registerSchedule } from "./schedule/schedule.ts";
 import { registerSchema } from "./schema/schema.ts";
 import { registerSecurity } from "./security/security.ts";
+import { registerStreamsOperations } from "./streams/operations.ts";
 import { registerStreams } from "./streams/streams.ts";
 import { registerPartition } from "./topic/partition.ts";
 import { registerTopic } from "./topic/topic.ts";
@@ -48,6 +49,7 @@ export function makeProgram(): Command {
     registerQueue,
     registerTransaction,
     registerStreams,
+    registerStreamsOperations,
     registerSchema,
     registerCluster,
     registerBackup,

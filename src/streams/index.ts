@@ -2,7 +2,30 @@
 // The public types use Buffer, and TypeScript does not load @types/node automatically.
 /// <reference types="node" preserve="true" />
 
+export type { KeptReason } from "./core/kept-records.ts";
 export type { ApplicationOptions } from "./runtime/admin/application.ts";
+export {
+  type DescribeApplicationOptions,
+  type DiscardKeptRecordsOptions,
+  describeApplication,
+  discardKeptRecords,
+  type KeptRecordsOptions,
+  keptRecords,
+  listApplications,
+  type RedriveKeptRecordsOptions,
+  redriveKeptRecords,
+} from "./runtime/admin/operations.ts";
+export type {
+  ApplicationDescription,
+  ApplicationList,
+  ApplicationListing,
+  InstanceDescription,
+  KeptChange,
+  KeptRecord,
+  KeptRecordPage,
+  KeptSummary,
+  TaskDescription,
+} from "./runtime/admin/operations-types.ts";
 export {
   type ChangelogRecovery,
   type RecoverApplicationOptions,

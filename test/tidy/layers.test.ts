@@ -103,7 +103,7 @@ const LAYERS = {
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
   "api/http": layer(
-    `${API} core/registry server/concurrency adapters/system adapters schema client ${services("inspect gateway registry")}`,
+    `${API} core/registry server/concurrency adapters/system adapters schema client streams ${services("inspect gateway registry")}`,
     "node: zod",
   ),
   resources: layer(`${COMMON} core/metadata schema client client/schema`, "node: yaml zod"),

@@ -5,7 +5,7 @@ import { ottla } from "../../lib/cluster.ts";
 import type { Group, GroupMember, GroupState, GroupType } from "../../lib/contract.ts";
 import { duration, number, printable, shownId, UNKNOWN } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { href, hrefWith, param, queueHref, topicHref } from "../../lib/router.ts";
+import { applicationHref, href, hrefWith, param, queueHref, topicHref } from "../../lib/router.ts";
 import { noneVisible } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
@@ -81,6 +81,9 @@ export function GroupView({ id }: { id: string }): VNode {
           <>
             {group.type === "share" && (
               <Button icon="queues" iconOnly label="Show the queue's jobs" href={queueHref(id)} />
+            )}
+            {group.streamsApplication && (
+              <Button icon="streams" label="Streams application" href={applicationHref(id)} />
             )}
             <Button
               icon="trash"

@@ -18,6 +18,7 @@ import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox } from "../../ui/fields.tsx";
 import { Card } from "../../ui/layout.tsx";
+import { CursorPager } from "../../ui/paging.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
 import { recordKey, recordValue } from "../records/payload.ts";
@@ -145,27 +146,12 @@ export function DeadLetters({ queue }: { queue: Queue }): VNode {
           {count(dead, "dead letter")}
           {topic !== null && <> in {dead === 0 ? topic : <a href={topicHref(topic)}>{topic}</a>}</>}
         </span>
-        {(next !== null || cursors.length > 0) && (
-          <span class="row">
-            <Button
-              compact
-              iconOnly
-              icon="left"
-              label="Newer letters"
-              disabled={cursors.length === 0}
-              onClick={() => setCursors(cursors.slice(0, -1))}
-            />
-            Page {number(cursors.length + 1)}
-            <Button
-              compact
-              iconOnly
-              icon="right"
-              label="Older letters"
-              disabled={next === null || next === cursors.at(-1)}
-              onClick={() => setCursors([...cursors, next ?? ""])}
-            />
-          </span>
-        )}
+        <CursorPager
+          cursors={cursors}
+          next={next}
+          onChange={setCursors}
+          labels={["Newer letters", "Older letters"]}
+        />
       </div>
       {param("dialog") === "redrive" && <Redrive queue={queue} names={param("item")?.split(",")} />}
       {param("dialog") === "discard" && (

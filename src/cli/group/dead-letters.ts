@@ -1,16 +1,23 @@
 /** Shows a queue's dead letters. */
 import type { Command } from "commander";
 import { shownJob } from "../../api/services/inspect/dead-job.ts";
-import type { DeadLetterPage } from "../../client/index.ts";
+import type { DeadJob, DeadLetterPage } from "../../client/index.ts";
 import { formatTable, note, printable, writeLine } from "../output.ts";
 import { registryOf } from "../schema/connection.ts";
 
-type Letters = DeadLetterPage["letters"];
+/** A dead letter, or a kept record of a streams application. */
+type Letter = Pick<
+  DeadJob,
+  "topic" | "partition" | "offset" | "timestamp" | "key" | "value" | "headers"
+>;
 
 const SHOWN_BYTES = 60;
 
 /** Keys and values with a schema id become JSON text. Without any, no registry is needed. */
-export async function decodedLetters(letters: Letters, command: Command): Promise<Letters> {
+export async function decodedLetters<Each extends Letter>(
+  letters: readonly Each[],
+  command: Command,
+): Promise<readonly Each[]> {
   const { hasSchemaId, RecordDecoder } = await import("../schema/record-codec.ts");
   const encoded = letters.filter((each) => hasSchemaId(each, "key") || hasSchemaId(each, "value"));
   if (encoded.length === 0) return letters;
@@ -34,27 +41,36 @@ export async function decodedLetters(letters: Letters, command: Command): Promis
 }
 
 /** The letters' errors are worth seeing even if the registry is down or not known. */
-export function readableLetters(letters: Letters, command: Command): Promise<Letters> {
+export function readableLetters<Each extends Letter>(
+  letters: readonly Each[],
+  command: Command,
+): Promise<readonly Each[]> {
   return decodedLetters(letters, command).catch((error: Error) => {
     note(`warning: the letters are not decoded: ${error.message}`);
     return letters;
   });
 }
 
-export async function printLetters({ cursor, letters }: DeadLetterPage): Promise<void> {
+export function keyAndValueCells(letter: Pick<Letter, "key" | "value" | "headers">): string[] {
   const cell = (text: string | null, encoding: string, length = 0): string => {
     if (text === null) return "-";
     if (encoding === "base64") return `(binary, ${length} bytes)`;
     return printable(text) + (length > SHOWN_BYTES ? `... (${length} bytes)` : "");
   };
+  const { key, keyEncoding, value, valueEncoding } = shownJob(letter, SHOWN_BYTES);
+  return [
+    cell(key, keyEncoding, letter.key?.length),
+    cell(value, valueEncoding, letter.value?.length),
+  ];
+}
+
+export async function printLetters({ cursor, letters }: DeadLetterPage): Promise<void> {
   const rows = letters.map((each) => {
-    const { key, keyEncoding, value, valueEncoding } = shownJob(each, SHOWN_BYTES);
     return [
       `${each.partition}:${each.offset}`,
       printable(each.topic),
       each.deliveryCount,
-      cell(key, keyEncoding, each.key?.length),
-      cell(value, valueEncoding, each.value?.length),
+      ...keyAndValueCells(each),
       printable(each.reason),
     ];
   });

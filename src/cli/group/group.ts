@@ -6,9 +6,9 @@ import {
   findGroup,
   groupFacts,
   groupPositions,
-  keyOf,
   shownGroup,
 } from "../../api/services/inspect/group-facts.ts";
+import { keyOf } from "../../client/admin/log-offsets.ts";
 import type {
   Admin,
   GroupState,

@@ -136,7 +136,7 @@ function chosenLetters({ all, letter }: LetterFlags): readonly DeadLetterId[] | 
   throw new UsageError("specify either --all or --letter");
 }
 
-function parseLimit(text: string): number {
+export function parseLimit(text: string): number {
   if (/^([1-9]\d{0,2}|1000)$/.test(text)) return Number(text);
   throw new InvalidArgumentError("Expected a number from 1 to 1000.");
 }

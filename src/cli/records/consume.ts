@@ -1,7 +1,7 @@
 /** `ottla consume`: prints records, from assigned partitions or as a member of a group. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
-import { keyOf } from "../../api/services/inspect/group-facts.ts";
+import { keyOf } from "../../client/admin/log-offsets.ts";
 import type {
   Consumer,
   IsolationLevel,

@@ -1,6 +1,6 @@
 /** Tells the user of `ottla consume` which partitions it cannot read. The consumer retries silently. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { keyOf } from "../../api/services/inspect/group-facts.ts";
+import { keyOf } from "../../client/admin/log-offsets.ts";
 import type { Admin, TopicPartition } from "../../client/index.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";

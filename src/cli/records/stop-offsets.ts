@@ -1,6 +1,6 @@
 /** Decides where each partition ends for `--until` and `--exit-at-end`. */
 
-import { keyOf } from "../../api/services/inspect/group-facts.ts";
+import { keyOf } from "../../client/admin/log-offsets.ts";
 import type { PartitionOffset, TopicPartition } from "../../client/index.ts";
 import type { UntilPosition } from "./positions.ts";
 

@@ -16,6 +16,7 @@ import { sharedController } from "./signals.ts";
 import { StateDirectory } from "./state/state-directory.ts";
 import { noCounts, type StreamsStatus } from "./status.ts";
 import { Topics } from "./topics.ts";
+import { reportWaits } from "./wait-reports.ts";
 
 /**
  * Runs a topology with exactly-once results. Instances with the same `applicationId` share the work.
@@ -147,6 +148,7 @@ export class Streams implements AsyncDisposable {
     const directory = new StateDirectory(clients, stateDir, applicationId);
     const topics = new Topics(clients, this.#plan, settings);
     let unregister: (() => void) | undefined;
+    let reporting: Promise<void> | undefined;
     try {
       unregister =
         metrics && registerMetrics(metrics, { applicationId, status: () => this.status() });
@@ -161,11 +163,12 @@ export class Streams implements AsyncDisposable {
         fail: (error: unknown) => this.#fail(topics.explain(error)),
       };
       this.#instance = new Instance(parts, this.#plan, id);
+      reporting = reportWaits(this.#instance, signal);
       await this.#instance.run(signal);
     } catch (thrown) {
       this.#fail(thrown);
     }
     unregister?.();
-    await Promise.allSettled([clients.close(), directory.unlock()]);
+    await Promise.allSettled([clients.close(), directory.unlock(), reporting]);
   }
 }

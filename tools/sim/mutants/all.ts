@@ -40,6 +40,7 @@ import { SET_ASIDE_MUTANTS } from "./set-aside-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { STREAMS_CONTINUITY_MUTANTS } from "./streams-continuity-mutants.ts";
 import { STREAMS_MUTANTS } from "./streams-mutants.ts";
+import { STREAMS_OPERATION_MUTANTS } from "./streams-operation-mutants.ts";
 import { STREAMS_PROGRESS_MUTANTS } from "./streams-progress-mutants.ts";
 import { STREAMS_TIME_MUTANTS } from "./streams-time-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
@@ -90,6 +91,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKOFF_MUTANTS,
   ...PROGRESS_MUTANTS,
   ...STREAMS_MUTANTS,
+  ...STREAMS_OPERATION_MUTANTS,
   ...STREAMS_TIME_MUTANTS,
   ...STREAMS_PROGRESS_MUTANTS,
   ...STREAMS_CONTINUITY_MUTANTS,

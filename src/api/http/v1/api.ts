@@ -18,6 +18,7 @@ import { RECORD_ROUTES } from "./routes/records.ts";
 import { REPLICA_ROUTES } from "./routes/replicas.ts";
 import { SCHEDULE_ROUTES } from "./routes/schedules.ts";
 import { SESSION_ROUTES } from "./routes/session.ts";
+import { STREAMS_ROUTES } from "./routes/streams.ts";
 import { SUBJECT_ROUTES } from "./routes/subjects.ts";
 import { TOPIC_ROUTES } from "./routes/topics.ts";
 import { TRANSACTION_ROUTES } from "./routes/transactions.ts";
@@ -59,6 +60,7 @@ export const ROUTES: readonly Route[] = [
   ...SUBJECT_ROUTES,
   ...GROUP_ROUTES,
   ...QUEUE_ROUTES,
+  ...STREAMS_ROUTES,
   ...TRANSACTION_ROUTES,
   ...SCHEDULE_ROUTES,
   ...BACKUP_ROUTES,

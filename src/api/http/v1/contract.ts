@@ -687,6 +687,7 @@ export const Group = z.object({
   members: z.array(GroupMember),
   lag: int.nullable().describe("Over all partitions"),
   lagMs: int.nullable().describe("The largest on this page"),
+  streamsApplication: z.boolean().describe("Whether /streams/{group} describes it too"),
   findings: z
     .array(z.object({ kind: z.string(), sentence: z.string() }))
     .describe("Whether the group makes progress, and if not, why"),

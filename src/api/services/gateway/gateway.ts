@@ -116,6 +116,11 @@ export class Gateway {
     return this.#pool.use(keyOf(`producer ${acks} ${compressionType}`, caller), create, work);
   }
 
+  /** For a client that cannot be shared, such as a transactional producer. The caller must close it. */
+  optionsFor(caller: Caller): ClientOptions {
+    return this.#clientOptions(caller);
+  }
+
   /** A consumer has a position, so it is not shared. The caller must close it. */
   newConsumer(
     { caller, owner, share }: SourceOptions,

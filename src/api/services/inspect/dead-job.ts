@@ -1,9 +1,12 @@
-/** A dead letter as JSON, for the HTTP API and the command. */
+/** A dead letter or a kept record as JSON, for the HTTP API and the command. */
 import { Buffer, isUtf8 } from "node:buffer";
 import type { DeadJob } from "../../../client/index.ts";
 
 /** Bytes that are not UTF-8 become base64. The key, the value and the headers are each cut at `maxBytes`. */
-export function shownJob({ headers, key, value, ...letter }: DeadJob, maxBytes = Infinity) {
+export function shownJob<Letter extends Pick<DeadJob, "headers" | "key" | "value">>(
+  { headers, key, value, ...letter }: Letter,
+  maxBytes = Infinity,
+) {
   let leftBytes = maxBytes;
   const kept = headers.filter((header) => {
     leftBytes -= 1 + header.key.length + (header.value?.length ?? 0);

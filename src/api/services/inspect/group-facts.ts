@@ -1,10 +1,21 @@
 /** Collects the state of a group from its coordinator and from the partition leaders. */
 
+import {
+  keyOf,
+  LEADER_MS,
+  type LogOffsets,
+  logOffsets,
+  metadataIn,
+} from "../../../client/admin/log-offsets.ts";
+import {
+  type BlockingTransaction,
+  findOffsetsHolder,
+  findUnread,
+} from "../../../client/admin/open-transactions.ts";
 import type {
   Admin,
   GroupDescription,
   GroupMemberDescription,
-  OffsetQuery,
   PartitionDescription,
   TopicDescription,
   TopicPartition,
@@ -12,7 +23,6 @@ import type {
 } from "../../../client/index.ts";
 import { compareText } from "../../../core/base/text.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
-import { type BlockingTransaction, findOffsetsHolder, findUnread } from "./open-transactions.ts";
 import { printable } from "./wording.ts";
 
 export interface GroupPartition extends TopicPartition {
@@ -42,6 +52,8 @@ export interface GroupFacts {
   readonly group: GroupDescription;
   /** Partitions with a committed offset or an owner, sorted by topic and number. */
   readonly partitions: readonly GroupPartition[];
+  /** The committed offsets that have metadata. */
+  readonly commits?: readonly { readonly offset: number; readonly metadata: string }[];
   /** Partitions of topics that members subscribed to. */
   readonly subscribed: readonly TopicDescription[];
   /** Topics that members subscribed to and that do not exist. */
@@ -58,6 +70,7 @@ export interface GroupPosition extends TopicPartition {
   readonly leaderEpoch: number;
   readonly commitTimestampMs?: number;
   readonly lag?: number;
+  readonly metadata?: string;
 }
 
 export async function groupPositions(
@@ -179,12 +192,6 @@ async function withTransactions(
   return facts.map((each) => ({ ...each, partitions: each.partitions.map(corrected) }));
 }
 
-export type MetadataOf = (partition: TopicPartition) => PartitionDescription | undefined;
-
-export function metadataIn(topics: ReadonlyMap<string, TopicDescription>): MetadataOf {
-  return ({ partition, topic }) => topics.get(topic)?.partitions[partition];
-}
-
 /** Partitions with a committed offset or an owner, sorted by topic and number. */
 function partitionsOf(
   { members }: GroupDescription,
@@ -245,72 +252,15 @@ function factsOf(
   );
   const subscribed = wantedTopics.flatMap((name) => topics.get(name) ?? []);
   const unknownTopics = wantedTopics.filter((name) => !topics.has(name));
-  return { group, partitions, subscribed, unknownTopics };
-}
-
-export interface LogOffsets {
-  readonly start: number;
-  readonly end: number;
-}
-
-/**
- * Log start and end offsets of the partitions whose leader responds. A leaderless partition must not
- * prevent the others from being shown.
- */
-export async function logOffsets(
-  admin: Admin,
-  partitions: readonly TopicPartition[],
-  metadataOf: MetadataOf,
-  timeoutMs: number = LEADER_MS,
-): Promise<ReadonlyMap<string, LogOffsets>> {
-  const byLeader = new Map<number, TopicPartition[]>();
-  for (const { partition, topic } of partitions) {
-    const leader = metadataOf({ topic, partition })?.leader ?? -1;
-    if (leader < 0) continue;
-    const led = byLeader.get(leader) ?? [];
-    led.push({ topic, partition });
-    byLeader.set(leader, led);
-  }
-  const found = new Map<string, LogOffsets>();
-  const calls = [...byLeader.values()].flatMap((led) =>
-    Array.from({ length: Math.ceil(led.length / PER_CALL_COUNT) }, (_, index) =>
-      led.slice(index * PER_CALL_COUNT, (index + 1) * PER_CALL_COUNT),
-    ),
+  const commits = offsets.flatMap(({ metadata, offset }) =>
+    metadata ? [{ offset, metadata }] : [],
   );
-  await Promise.all(
-    calls.map(async (led) => {
-      try {
-        const ask = (offset: OffsetQuery["offset"]) =>
-          admin.listOffsets(
-            led.map((each) => ({ ...each, offset })),
-            { timeoutMs },
-          );
-        const [starts, ends] = await Promise.all([ask("beginning"), ask("end")]);
-        for (const [index, each] of led.entries()) {
-          const start = starts[index]?.offset;
-          const end = ends[index]?.offset;
-          if (start !== undefined && end !== undefined) found.set(keyOf(each), { start, end });
-        }
-      } catch (thrown) {
-        const { code, retriable } = toOttlaError(thrown);
-        if (!retriable && code !== "NO_BROKER_REACHABLE") throw thrown;
-      }
-    }),
-  );
-  return found;
+  return { group, partitions, commits, subscribed, unknownTopics };
 }
-
-/** How long to wait for a leader election. After that, the table shows `-`. */
-const LEADER_MS = 5_000;
-const PER_CALL_COUNT = 1_000;
 
 /** The empty id, which old Java clients use by default, is shown as it is typed in a shell. */
 export function shownGroup(groupId: string): string {
   return groupId === "" ? '""' : printable(groupId);
-}
-
-export function keyOf({ partition, topic }: TopicPartition): string {
-  return `${topic}:${partition}`;
 }
 
 function byName(left: TopicPartition, right: TopicPartition): number {

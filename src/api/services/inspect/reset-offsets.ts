@@ -1,4 +1,6 @@
 /** Plans an offset reset for a group, and commits it on request. */
+
+import { keyOf, logOffsets, metadataIn } from "../../../client/admin/log-offsets.ts";
 import type {
   Admin,
   GroupDescription,
@@ -6,15 +8,7 @@ import type {
   TopicPartition,
 } from "../../../client/index.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import {
-  findGroup,
-  type GroupPosition,
-  groupPositions,
-  keyOf,
-  logOffsets,
-  metadataIn,
-  shownGroup,
-} from "./group-facts.ts";
+import { findGroup, type GroupPosition, groupPositions, shownGroup } from "./group-facts.ts";
 import {
   type PlannedOffset,
   planOffset,

@@ -1,6 +1,7 @@
 /** Offsets, record counts and sizes of topics, as far as the brokers report them in time. */
+
+import { keyOf, logOffsets, type MetadataOf } from "../../../client/admin/log-offsets.ts";
 import type { Admin, RetentionHold, TopicDescription } from "../../../client/index.ts";
-import { keyOf, logOffsets, type MetadataOf } from "./group-facts.ts";
 
 /** Null means unknown: the leader did not answer, or its release does not report sizes. */
 export interface Usage {

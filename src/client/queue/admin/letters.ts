@@ -45,7 +45,7 @@ export interface Backlog extends LetterRange {
 }
 
 /** The size of an offset's metadata. */
-const METADATA_BYTES = 4_096;
+export const METADATA_BYTES = 4_096;
 /** Each failed attempt means that another caller has stored its marks. */
 const STORE_ATTEMPTS = 1_000;
 export const HEADER = "__dlq.errors.";
@@ -184,7 +184,7 @@ export function markableCount({ sent, to }: Backlog, below: number): number {
 }
 
 export async function* pagesOf(
-  clients: QueueClients,
+  clients: Pick<QueueClients, "read">,
   range: LetterRange,
 ): AsyncIterable<readonly RawRecord[]> {
   for (let { from } = range; from < range.to;) {

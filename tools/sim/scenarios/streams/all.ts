@@ -2,6 +2,7 @@ import type { Scenario } from "../scenario.ts";
 import { CONTINUITY_SCENARIOS } from "./continuity.ts";
 import { HANDOVER_SCENARIOS } from "./handover.ts";
 import { MISTAKE_SCENARIOS } from "./mistakes.ts";
+import { OPERATION_SCENARIOS } from "./operations.ts";
 import { PROCESSING_SCENARIOS } from "./processing.ts";
 import { PROGRESS_SCENARIOS } from "./progress.ts";
 import { QUIET_SCENARIOS } from "./quiet.ts";
@@ -17,6 +18,7 @@ export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...ROLLBACK_SCENARIOS,
   ...HANDOVER_SCENARIOS,
   ...MISTAKE_SCENARIOS,
+  ...OPERATION_SCENARIOS,
   ...PROCESSING_SCENARIOS,
   ...PROGRESS_SCENARIOS,
   ...TIME_SCENARIOS,

@@ -1,6 +1,9 @@
 /** The routes that administer consumer groups. */
+
+import { keyOf } from "../../../../client/admin/log-offsets.ts";
 import type { Admin, GroupListing } from "../../../../client/index.ts";
 import { toOttlaError } from "../../../../core/model/errors.ts";
+import { isApplication } from "../../../../streams/runtime/admin/application-list.ts";
 import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
 import { readRanges } from "../../../services/gateway/read/ranges.ts";
 import { explainGroup } from "../../../services/inspect/group-explain.ts";
@@ -9,7 +12,6 @@ import {
   type GroupFacts,
   type GroupPartition,
   groupFacts,
-  keyOf,
 } from "../../../services/inspect/group-facts.ts";
 import { resetOffsets } from "../../../services/inspect/reset-offsets.ts";
 import {
@@ -114,6 +116,7 @@ export const GROUP_ROUTES: readonly Route[] = [
         lag: totalLag(facts.partitions),
         lagMs: times.length === 0 ? null : Math.max(...times),
         findings,
+        streamsApplication: isApplication({ group: facts.group, offsets: facts.commits ?? [] }),
         partitions,
         ...page,
       };

@@ -1,11 +1,6 @@
 /** The routes that operate share groups as job queues. */
 import type { Admin, GroupListing } from "../../../../client/index.ts";
-import {
-  jobOf,
-  type LetterRange,
-  letterOf,
-  type QueueClients,
-} from "../../../../client/queue/admin/letters.ts";
+import { jobOf, letterOf, type QueueClients } from "../../../../client/queue/admin/letters.ts";
 import {
   countDead,
   describeQueue,
@@ -15,8 +10,6 @@ import {
 import { discard, redrive } from "../../../../client/queue/admin/redrive.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { CallerApi } from "../../../../server/access/caller-api.ts";
-import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
-import { readRanges } from "../../../services/gateway/read/ranges.ts";
 import { shownJob } from "../../../services/inspect/dead-job.ts";
 import { IdQuery } from "../contract.ts";
 import { matches, pageOf } from "../paging.ts";
@@ -30,12 +23,12 @@ import {
   Redriven,
   RedriveRequest,
 } from "../queues-contract.ts";
+import { readPage } from "../records/read-page.ts";
 import { type Call, type Route, route } from "../route.ts";
 
 const PATIENCE_MS = 5_000;
 const SHOWN_BYTES = 16 * 1024;
 const SUMMARIES_COUNT = 25;
-const PAGE = { keep: "oldest", count: 500, bytes: 512 * 1024 } as const;
 
 export const QUEUE_ROUTES: readonly Route[] = [
   route({
@@ -169,7 +162,7 @@ function withClients<Result>(
   return gateway.withAdmin(exchange.caller, (admin) =>
     work({
       admin,
-      read: (range) => readPage(call, range),
+      read: (range) => readPage(call, range, "read_uncommitted"),
       send: (topic, job, compression) =>
         gateway.withProducer(
           exchange.caller,
@@ -179,25 +172,4 @@ function withClients<Result>(
         ),
     }),
   );
-}
-
-async function readPage(
-  { exchange: { caller, client, owner, signal }, gateway }: Call<never>,
-  { from, partition, to, topic }: LetterRange,
-): ReturnType<QueueClients["read"]> {
-  const patience = { clock: gateway.ports.clock, patienceMs: PATIENCE_MS };
-  const [read] = await gateway.memory.use(client, async (share) => {
-    const source = new BatchSource(gateway, {
-      caller,
-      owner,
-      share,
-      signal,
-      isolation: "read_uncommitted",
-    });
-    return await gateway
-      .boundedRead(() => readRanges(source, [{ topic, partition, from, to, ...PAGE }], patience))
-      .finally(() => source.close());
-  });
-  if (read?.done === true) return read.records;
-  throw new OttlaError("REQUEST_TIMED_OUT", `the leader of ${topic}-${partition} did not answer`);
 }

@@ -1,12 +1,11 @@
 /** What transactions change about a group's lag: markers do not count, and open transactions block. */
-import type {
-  Admin,
-  OffsetQuery,
-  TopicPartition,
-  TransactionListing,
-} from "../../../client/index.ts";
-import { pendingProducerIdIn } from "../../../core/model/error-sentences.ts";
-import { toOttlaError } from "../../../core/model/errors.ts";
+import { pendingProducerIdIn } from "../../core/model/error-sentences.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
+import type { TopicPartition } from "../consumer/types.ts";
+import type { Admin } from "./admin.ts";
+import { keyOf } from "./log-offsets.ts";
+import type { TransactionListing } from "./transaction-admin.ts";
+import type { OffsetQuery } from "./types.ts";
 
 /** The oldest open transaction of a partition. Consumers that read committed wait at its start. */
 export interface BlockingTransaction {
@@ -38,17 +37,24 @@ export async function findUnread(
   admin: Admin,
   behind: readonly Behind[],
   timeoutMs: number,
+  /** Naming a topic's open transaction needs Read on it. */
+  mayRead: (topic: string) => boolean = () => true,
 ): Promise<readonly Unread[]> {
   const unread: Unread[] = [];
   for (let at = 0; at < behind.length; at += PER_CALL_COUNT) {
     const some = behind.slice(at, at + PER_CALL_COUNT);
     const unchanged = some.map(({ offset }) => ({ nextOffset: offset }));
-    unread.push(...(await unlessUnavailable(ask(admin, some, timeoutMs), unchanged)));
+    unread.push(...(await unlessUnavailable(ask(admin, some, timeoutMs, mayRead), unchanged)));
   }
   return unread;
 }
 
-async function ask(admin: Admin, behind: readonly Behind[], timeoutMs: number): Promise<Unread[]> {
+async function ask(
+  admin: Admin,
+  behind: readonly Behind[],
+  timeoutMs: number,
+  mayRead: (topic: string) => boolean,
+): Promise<Unread[]> {
   const list = (offsetOf: (each: Behind) => OffsetQuery["offset"], isCommitted: boolean) =>
     admin.listOffsets(
       behind.map((each) => ({ ...each, offset: offsetOf(each) })),
@@ -65,11 +71,12 @@ async function ask(admin: Admin, behind: readonly Behind[], timeoutMs: number): 
     return { nextOffset: isDeleted ? offset : Math.max(offset, nexts[index]?.offset ?? 0) };
   });
   const waiting = behind.filter(
-    (_, index) => (unread[index]?.nextOffset ?? 0) === stables[index]?.offset,
+    ({ topic }, index) =>
+      (unread[index]?.nextOffset ?? 0) === stables[index]?.offset && mayRead(topic),
   );
   const blocking = await unlessUnavailable(oldestOpen(admin, waiting, timeoutMs), new Map());
   return unread.map((each, index) => {
-    const blockedBy = blocking.get(nameOf(behind[index] as Behind));
+    const blockedBy = blocking.get(keyOf(behind[index] as Behind));
     return blockedBy?.startOffset === each.nextOffset ? { ...each, blockedBy } : each;
   });
 }
@@ -79,11 +86,11 @@ async function oldestOpen(
   partitions: readonly TopicPartition[],
   timeoutMs: number,
 ): Promise<ReadonlyMap<string, BlockingTransaction>> {
-  const distinct = [...new Map(partitions.map((each) => [nameOf(each), each])).values()];
+  const distinct = [...new Map(partitions.map((each) => [keyOf(each), each])).values()];
   const oldest = (await admin.describeProducers(distinct, { timeoutMs })).flatMap((partition) =>
     partition.producers
       .flatMap(({ producerId, transactionStartOffset: startOffset }) =>
-        startOffset === null ? [] : [{ name: nameOf(partition), producerId, startOffset }],
+        startOffset === null ? [] : [{ name: keyOf(partition), producerId, startOffset }],
       )
       .sort((left, right) => left.startOffset - right.startOffset)
       .slice(0, 1),
@@ -126,18 +133,14 @@ export async function findOffsetsHolder(
   return open.find(({ producerId }) => producerId === holderId);
 }
 
-/** A broker that is down, or that runs an older release, must not hide the rest of the report. */
+/** An outage, an older broker or a missing right must not hide the rest of the report. */
 async function unlessUnavailable<Result>(work: Promise<Result>, fallback: Result): Promise<Result> {
   try {
     return await work;
   } catch (thrown) {
     const { code, retriable } = toOttlaError(thrown);
-    if (retriable || code === "NO_BROKER_REACHABLE" || code === "UNSUPPORTED_VERSION")
+    if (retriable || code === "UNSUPPORTED_VERSION" || code === "TOPIC_AUTHORIZATION_FAILED")
       return fallback;
     throw thrown;
   }
-}
-
-function nameOf({ partition, topic }: TopicPartition): string {
-  return `${topic}:${partition}`;
 }

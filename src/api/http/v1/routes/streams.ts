@@ -1,0 +1,128 @@
+/** The routes that inspect streams applications and handle their kept records. */
+import { pagesOf } from "../../../../client/queue/admin/letters.ts";
+import { list } from "../../../../streams/runtime/admin/application-list.ts";
+import { describe } from "../../../../streams/runtime/admin/describe.ts";
+import { change, listKept } from "../../../../streams/runtime/admin/kept.ts";
+import type { Operator } from "../../../../streams/runtime/admin/operator.ts";
+import { checkApplicationId } from "../../../../streams/runtime/options.ts";
+import { shownJob } from "../../../services/inspect/dead-job.ts";
+import { matches, pageOf } from "../paging.ts";
+import { readPage } from "../records/read-page.ts";
+import { type Call, type Route, route } from "../route.ts";
+import {
+  Application,
+  ApplicationPage,
+  ApplicationsQuery,
+  KeptChange,
+  KeptDiscard,
+  KeptPage,
+  KeptQuery,
+  KeptRedrive,
+} from "../streams-contract.ts";
+
+const SHOWN_BYTES = 16 * 1024;
+
+export const STREAMS_ROUTES: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/streams",
+    api: "admin",
+    name: "listApplications",
+    summary: "List streams applications by id",
+    query: ApplicationsQuery,
+    response: ApplicationPage,
+    handle: async (call) => {
+      const { applications: all, complete } = await withOperator(call, list);
+      const found = all.filter(({ applicationId }) => matches(applicationId, call.query.search));
+      const [applications, page] = pageOf(found, call.query);
+      return { applications, complete, ...page };
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/streams/{application}",
+    api: "admin",
+    name: "getApplication",
+    summary: "Describe a streams application: its instances, its tasks and its kept records",
+    response: Application,
+    handle: (call) => withApplication(call, describe),
+  }),
+  route({
+    method: "GET",
+    path: "/streams/{application}/kept",
+    api: "admin",
+    name: "listKeptRecords",
+    summary: "Page through an application's kept records, oldest first",
+    query: KeptQuery,
+    response: KeptPage,
+    handle: (call) =>
+      withApplication(call, (operator, id) =>
+        listKept(operator, id, {
+          ...call.query,
+          limit: call.query.limit ?? 20,
+          show: (record) => shownJob(record, SHOWN_BYTES),
+        }),
+      ),
+  }),
+  route({
+    method: "POST",
+    path: "/streams/{application}/redrive",
+    api: "admin",
+    name: "redriveKeptRecords",
+    summary: "Send kept records back to their topics",
+    body: KeptRedrive,
+    response: KeptChange,
+    handle: (call) =>
+      withApplication(call, (operator, id) =>
+        change(operator, id, { ...call.body, action: "redrive" }),
+      ),
+  }),
+  route({
+    method: "POST",
+    path: "/streams/{application}/discard",
+    api: "admin",
+    name: "discardKeptRecords",
+    summary: "Give kept records up, and delete them",
+    body: KeptDiscard,
+    response: KeptChange,
+    handle: (call) =>
+      withApplication(call, (operator, id) =>
+        change(operator, id, { ...call.body, action: "discard" }),
+      ),
+  }),
+];
+
+async function withApplication<Result>(
+  call: Call<"application">,
+  work: (operator: Operator, applicationId: string) => Promise<Result>,
+): Promise<Result> {
+  const { application } = call.params;
+  checkApplicationId(application);
+  return await withOperator(call, (operator) => work(operator, application));
+}
+
+function withOperator<Result>(
+  call: Call<never>,
+  work: (operator: Operator) => Promise<Result>,
+): Promise<Result> {
+  const {
+    exchange: { broker, caller, signal },
+    gateway,
+  } = call;
+  const { clock, timers } = gateway.ports;
+  return gateway.withAdmin(caller, (admin) =>
+    work({
+      admin,
+      options: gateway.optionsFor(caller),
+      clock,
+      timers,
+      signal,
+      allows: (...right) => broker.allows(...right),
+      read: ({ topic, ...range }) =>
+        pagesOf(
+          { read: (part) => readPage(call, part, "read_committed") },
+          { ...range, topic: topic.name, partition: 0 },
+        ),
+    }),
+  );
+}

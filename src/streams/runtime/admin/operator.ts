@@ -1,0 +1,71 @@
+/** How the operations on a running application reach the cluster, from the SDK and from the HTTP API alike. */
+import type { Admin } from "../../../client/admin/admin.ts";
+import type { CallOptions, TopicDescription } from "../../../client/admin/types.ts";
+import type { RawRecord } from "../../../client/consumer/core/messages.ts";
+import type { ClientEnvironment } from "../../../client/environment.ts";
+import type { ClientOptions } from "../../../client/options.ts";
+import { toOttlaError } from "../../../core/model/errors.ts";
+
+/** Longer than a failover. Operators look at an application during an outage, and should not wait for long. */
+const PATIENCE_MS = 8_000;
+
+export interface TopicRange {
+  readonly topic: TopicDescription;
+  readonly from: number;
+  /** Exclusive. */
+  readonly to: number;
+}
+
+export interface Operator extends Pick<ClientEnvironment, "clock" | "timers"> {
+  readonly admin: Admin;
+  /** For further clients with the same rights. */
+  readonly options: ClientOptions;
+  readonly signal: AbortSignal;
+  /** The committed records of partition 0 that the log still has. Rejects if its leader is silent. */
+  read(range: TopicRange): AsyncIterable<readonly RawRecord[]>;
+  /** False if a request is known to be refused. Brokers audit each refusal, and pages refresh often. */
+  allows(
+    operation: "describe" | "describe-configs" | "read",
+    type: "topic" | "group",
+    name: string,
+  ): boolean;
+}
+
+export function patient({
+  options,
+  signal,
+}: Pick<Operator, "options" | "signal">): CallOptions & { readonly timeoutMs: number } {
+  return { timeoutMs: Math.min(PATIENCE_MS, options.requestTimeoutMs ?? PATIENCE_MS), signal };
+}
+
+/** Undefined if the topic does not exist. */
+export async function findTopic(
+  operator: Operator,
+  name: string,
+): Promise<TopicDescription | undefined> {
+  try {
+    return (await operator.admin.describeTopics([name], patient(operator)))[0];
+  } catch (thrown) {
+    if (toOttlaError(thrown).code === "UNKNOWN_TOPIC_OR_PARTITION") return undefined;
+    throw thrown;
+  }
+}
+
+/** The first and the last stable offset of partition 0. */
+export async function rangeOf(operator: Operator, topic: TopicDescription): Promise<TopicRange> {
+  const call = { ...patient(operator), isolationLevel: "read_committed" } as const;
+  const [from = 0, to = 0] = await Promise.all(
+    (["beginning", "end"] as const).map(async (offset) => {
+      const query = { topic: topic.name, partition: 0, offset };
+      return (await operator.admin.listOffsets([query], call))[0]?.offset;
+    }),
+  );
+  return { topic, from, to };
+}
+
+/** Why a figure is unknown. Throws unless that is an outage or a missing right. */
+export function whyUnknown(thrown: unknown): string {
+  const { code, message, retriable } = toOttlaError(thrown);
+  if (retriable || code.endsWith("_AUTHORIZATION_FAILED")) return message;
+  throw thrown;
+}

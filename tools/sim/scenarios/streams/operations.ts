@@ -1,0 +1,312 @@
+/** Describing an application, and sending its kept records back. */
+import assert from "node:assert/strict";
+import { Consumer, headerText, type RawRecord } from "../../../../src/client/index.ts";
+import { utf8 } from "../../../../src/core/base/bytes.ts";
+import { partitionOfKey } from "../../../../src/core/base/murmur2.ts";
+import { REDRIVEN_FOR_HEADER } from "../../../../src/streams/core/kept-records.ts";
+import {
+  describeApplication,
+  discardKeptRecords,
+  keptRecords,
+  listApplications,
+  redriveKeptRecords,
+  Topology,
+} from "../../../../src/streams/index.ts";
+import { type Kept, keep } from "../../../support/kept-records.ts";
+import type { Scenario } from "../scenario.ts";
+import { numbers, type Stage, streamsScenario } from "./stage.ts";
+
+const KEPT = "app-streams.kept";
+const LEDGER = "app-streams.ledger";
+
+const of = ({ options }: Stage) => ({ ...options, applicationId: "app" });
+const describe = (stage: Stage) => describeApplication(of(stage));
+
+async function offsetOf(
+  { admin }: Stage,
+  topic: string,
+  offset: "beginning" | "end",
+): Promise<number | undefined> {
+  return (await admin.listOffsets([{ topic, partition: 0, offset }]))[0]?.offset;
+}
+
+/** A stopped application that has read `in`. Returns the committed records that `in` gets. */
+async function stopped(stage: Stage, partitions = 1): Promise<RawRecord[]> {
+  await stage.create(partitions, "in");
+  const { app } = stage.start("one");
+  await stage.until(
+    async () => (await stage.admin.listGroupOffsets("app").catch(() => [])).length,
+    partitions,
+  );
+  await app.close();
+  const records: RawRecord[] = [];
+  const consumer = new Consumer(stage.options);
+  await consumer.assign(
+    Array.from({ length: partitions }, (_, partition) => ({ topic: "in", partition })),
+  );
+  void consumer.run({
+    onError: ({ error }) => assert.ifError(error),
+    eachMessage: (each) => void records.push(each),
+  });
+  return records;
+}
+
+function many(length: number, more: (at: number) => Partial<Kept> = () => ({})): Kept[] {
+  return Array.from({ length }, (_, at) => ({ value: String(at), ...more(at) }));
+}
+
+function joining(): Topology {
+  const topology = new Topology();
+  const rates = topology.table(numbers("rates"));
+  topology
+    .stream(numbers("in"))
+    .join(rates, (_, rate) => rate)
+    .to(numbers("out"));
+  return topology;
+}
+
+export const OPERATION_SCENARIOS: readonly Scenario[] = [
+  streamsScenario(
+    "describe",
+    "an application is described while it runs, and once it has stopped",
+    async (stage) => {
+      await stage.create(2, "in");
+      await assert.rejects(describe(stage), { code: "GROUP_ID_NOT_FOUND" });
+      await assert.rejects(discardKeptRecords({ ...of(stage), records: "all" }), {
+        code: "GROUP_ID_NOT_FOUND",
+      });
+      const abort = await stage.leaveOpen("in");
+      await abort();
+      await stage.admin.alterGroupOffsets("plain", [{ topic: "in", partition: 0, offset: 0 }]);
+      const { app } = stage.start("one", undefined, { advertisedUrl: "http://one:80/q" });
+      const timestamp = Date.UTC(2025, 11, 31);
+      await stage.producer.send({ topic: "in", partition: 1, key: "d", value: "1", timestamp });
+      await stage.outputIs(1);
+      await stage.sleep(1_000);
+      const running = await describe(stage);
+      assert.deepEqual([running.state, running.problems, running.kept?.count], ["running", [], 0]);
+      assert.deepEqual(
+        running.instances?.map(({ clientId, tasks, url }) => [clientId, url, tasks]),
+        [["app", "http://one:80/q", ["in-0", "in-1"]]],
+      );
+      assert.deepEqual(running.tasks?.[1]?.inputs, [
+        { topic: "in", lag: 0, eventTimeMs: timestamp },
+      ]);
+
+      const end = await offsetOf(stage, LEDGER, "end");
+      await stage.sleep(20_000);
+      assert.equal(
+        await offsetOf(stage, LEDGER, "end"),
+        end,
+        "an idle application reports nothing",
+      );
+
+      await app.close();
+      await (await stage.leaveOpen("in"))();
+      await stage.producer.send({ topic: "in", partition: 1, key: "d", value: "1" });
+      await stage.until(async () => (await describe(stage)).state, "stopped", 60_000);
+      const { tasks } = await describe(stage);
+      assert.deepEqual(
+        tasks?.map(({ inputs, state }) => [state, inputs[0]?.lag]),
+        [
+          ["stopped", 0],
+          ["stopped", 1],
+        ],
+      );
+      assert.deepEqual(await listApplications(stage.options), {
+        applications: [{ applicationId: "app", instances: 0, hasKeptRecords: false }],
+        complete: true,
+      });
+    },
+  ),
+
+  streamsScenario(
+    "describe-waits",
+    "a wait is shown while it lasts, and never for a later member",
+    async (stage) => {
+      await stage.create(1, "in", "rates");
+      const waits = async () =>
+        (await describe(stage)).tasks?.map(({ state, waitingFor }) => [state, waitingFor?.topic]);
+      await stage.send("rates", "a", 7, Date.UTC(2025, 11, 30));
+      let abort = await stage.leaveOpen("rates");
+      await stage.send("in", "a", 1);
+      const { app } = stage.start("one", joining());
+      await stage.until(() => app.status().state, "running");
+      await stage.until(waits, [["waiting", "rates"]]);
+      const end = await offsetOf(stage, LEDGER, "end");
+      await stage.sleep(12_000);
+      assert.equal(await offsetOf(stage, LEDGER, "end"), end, "an unchanged wait is written once");
+      assert.deepEqual((await describe(stage)).problems, [
+        "The open transaction of open-rates blocks rates-0.",
+      ]);
+      await abort();
+      await stage.outputIs(7);
+      await stage.until(waits, [["running", undefined]]);
+
+      abort = await stage.leaveOpen("rates");
+      await stage.send("in", "a", 2);
+      await stage.until(waits, [["waiting", "rates"]]);
+      stage.boot("one");
+      await abort();
+      stage.start("one", joining());
+      await stage.outputIs(7, 7);
+      await stage.until(waits, [["running", undefined]]);
+    },
+  ),
+
+  streamsScenario(
+    "describe-restoring",
+    "a task that restores for long is shown as restoring",
+    async (stage) => {
+      await stage.create(1, "in");
+      const first = stage.start("one");
+      await stage.send("in", "a", 1);
+      await stage.outputIs(1);
+      await first.app.close();
+      // A restoration waits for an open transaction in its changelog.
+      const abort = await stage.leaveOpen("app-sums-changelog");
+      stage.start("one");
+      await stage.until(async () => (await describe(stage)).state, "restoring");
+      await abort();
+      await stage.until(async () => (await describe(stage)).state, "running");
+    },
+  ),
+
+  streamsScenario(
+    "redrive",
+    "kept records return as they were, and those that cannot stay",
+    async (stage) => {
+      const sent = await stopped(stage, 3);
+      await stage.create(1, "foreign");
+      await stage.admin.alterConfigs([
+        {
+          type: "topic",
+          name: "in",
+          changes: [{ key: "message.timestamp.after.max.ms", operation: "set", value: 1_000 }],
+        },
+      ]);
+      const own = partitionOfKey(utf8("a"), 3);
+      const [other, timestamp] = [(own + 1) % 3, Date.UTC(2025, 11, 31)];
+      await keep(stage.options, "app", [
+        { value: "0", partition: other },
+        { value: "1", reason: "wrong-time", timestamp: Date.UTC(2099, 0) },
+        { value: "2", reason: "wrong-partition", partition: other },
+        { value: "3", isPartlyProcessed: true },
+        { value: "4", topic: "" },
+        { value: "5", topic: "foreign" },
+      ]);
+      const { kept } = await describe(stage);
+      assert.deepEqual(kept?.byReason, { late: 4, "wrong-time": 1, "wrong-partition": 1 });
+      assert.equal(kept?.oldest?.expiresAtMs, (kept?.oldest?.keptAtMs ?? 0) + 30 * 86_400_000);
+
+      const result = await redriveKeptRecords({ ...of(stage), records: "all" });
+      assert.deepEqual([result.outcome, result.count, result.problems.length], ["partly", 2, 4]);
+      const shown = () =>
+        sent
+          .map((each) => [
+            String(each.value),
+            each.partition,
+            each.timestamp,
+            each.headers.length,
+            headerText(each, "trace"),
+            headerText(each, REDRIVEN_FOR_HEADER),
+          ])
+          .sort();
+      await stage.until(shown, [
+        ["0", other, timestamp, 2, "t", "app"],
+        ["2", own, timestamp, 2, "t", "app"],
+      ]);
+      assert.equal(await offsetOf(stage, KEPT, "beginning"), 1);
+      const page = await keptRecords({ ...of(stage), limit: 2 });
+      const rest = await keptRecords({ ...of(stage), limit: 2, cursor: page.cursor ?? "" });
+      assert.deepEqual(
+        [[...page.records, ...rest.records].map(({ offset }) => offset), rest.cursor],
+        [[1, 3, 4, 5], null],
+      );
+
+      const again = await redriveKeptRecords({
+        ...of(stage),
+        records: [2, 3],
+        partlyProcessed: true,
+      });
+      assert.deepEqual([again.outcome, again.count], ["partly", 1]);
+      await stage.until(() => sent.length, 3);
+      assert.deepEqual(await discardKeptRecords({ ...of(stage), records: "all" }), {
+        outcome: "done",
+        count: 3,
+        problems: [],
+      });
+      assert.equal(await offsetOf(stage, KEPT, "beginning"), await offsetOf(stage, KEPT, "end"));
+      assert.equal((await redriveKeptRecords({ ...of(stage), records: "all" })).outcome, "nothing");
+      assert.equal(await offsetOf(stage, "foreign", "end"), 0);
+    },
+  ),
+
+  streamsScenario(
+    "redrive-once",
+    "concurrent and interrupted redrives send each record once",
+    async (stage) => {
+      const sent = await stopped(stage);
+      const count = 6_000;
+      await keep(
+        stage.options,
+        "app",
+        many(count, (at) => ({ reason: at % 2 ? "late" : "null" })),
+      );
+      const redrive = (machine: string, records: "all" | "late") =>
+        redriveKeptRecords({ ...stage.boot(machine), applicationId: "app", records }).catch(
+          (error) => error.code,
+        );
+      const past = async (length: number) => {
+        while (sent.length <= length) await stage.sleep(1);
+      };
+      void redrive("crashing", "late");
+      await past(0);
+      stage.boot("crashing");
+      const frozen = redrive("frozen", "all");
+      await past(sent.length + 1_000);
+      const thaw = stage.freeze("frozen");
+      assert.equal((await redrive("last", "late")).outcome, "done");
+      assert.equal((await describe(stage)).kept?.byReason.late, undefined);
+      thaw();
+      assert.equal(await frozen, "PRODUCER_FENCED");
+      await Promise.all([redrive("left", "all"), redrive("right", "all")]);
+      await stage.sleep(2_000);
+      assert.deepEqual(
+        [sent.length, new Set(sent.map(({ value }) => String(value))).size],
+        [count, count],
+      );
+    },
+  ),
+
+  streamsScenario(
+    "kept-expiry",
+    "records that expire unhandled are reported, and marks end with their topic",
+    async (stage) => {
+      await stopped(stage);
+      await keep(stage.options, "app", many(3));
+      const before = (await describe(stage)).kept?.endOffset;
+      await keep(stage.options, "app", many(2));
+      await discardKeptRecords({ ...of(stage), records: "all", before });
+      const state = async () => {
+        const { kept } = await describe(stage);
+        return [kept?.count, kept?.hasExpired];
+      };
+      assert.deepEqual(await state(), [2, false]);
+      assert.equal((await listApplications(stage.options)).applications[0]?.hasKeptRecords, true);
+      await stage.admin.deleteRecords([{ topic: KEPT, partition: 0, beforeOffset: 5 }]);
+      assert.deepEqual(await state(), [1, true]);
+
+      const abort = await stage.leaveOpen(KEPT);
+      await keep(stage.options, "app", many(1));
+      const hidden = await discardKeptRecords({ ...of(stage), records: "all" });
+      assert.deepEqual([hidden.outcome, hidden.count], ["partly", 1]);
+      await abort();
+      await stage.until(state, [1, false]);
+
+      await stage.admin.deleteTopics([KEPT]);
+      await keep(stage.options, "app", many(2));
+      assert.deepEqual(await state(), [2, false]);
+    },
+  ),
+];

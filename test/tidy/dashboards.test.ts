@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { DASHBOARDS } from "../../deploy/grafana/source/dashboards.ts";
 import { render } from "../../deploy/grafana/source/panels.ts";
+import { STREAMS_METRICS } from "../../src/streams/runtime/metrics.ts";
 import {
   DASHBOARDS_DIRECTORY,
   dashboardExpressions,
@@ -22,7 +23,10 @@ const HAS_SUMS = /^kafka_server_brokertopicmetrics_(?!replication)/;
 /** What the catalogue has against an expression. */
 function faultsOf(expr: string): readonly string[] {
   const { groupings, selectors } = parsePromql(expr);
-  const known = seriesLabels();
+  const ofStreams = Object.entries(STREAMS_METRICS).map(
+    ([name, { labels = [] }]) => [name, ["application_id", ...labels]] as const,
+  );
+  const known = new Map<string, readonly string[]>([...seriesLabels(), ...ofStreams]);
   const allowed = new Set(TARGET_LABELS);
   const faults: string[] = [];
   for (const { labels, metric } of selectors) {

@@ -146,8 +146,9 @@ async function rulesAreWell(api: PrometheusApi): Promise<void> {
       const state = states.get(alert);
       if (state?.health !== "ok") found.push(`${alert} is ${state?.health}: ${state?.lastError}`);
       for (const { metric } of parsePromql(expr).selectors) {
-        // This cluster has no TLS, and no group or job that is weeks old. The rules' unit tests cover those alerts.
-        if (/^ottla_(tls_|consumergroup_expiring_|share_queue_held_)/.test(metric)) continue;
+        // This cluster has no TLS, no streams application, and no group or job that is weeks old. The rules' unit tests cover those alerts.
+        if (/^ottla_(tls_|streams_|consumergroup_expiring_|share_queue_held_)/.test(metric))
+          continue;
         if ((await api.query(metric)).length === 0) found.push(`${alert}: no data of ${metric}`);
       }
     }

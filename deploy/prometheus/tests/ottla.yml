@@ -1123,6 +1123,30 @@ tests:
               summary: "Queue mail has dead letters"
               description: "Their jobs were rejected or ran out of attempts, and wait for a redrive or a discard."
               runbook: "docs/runbook.md#ottlaqueuehasdeadletters"
+  - name: "a streams application that keeps late records"
+    interval: 1m
+    input_series:
+      - series: 'ottla_streams_dropped_records_total{application_id="billing",reason="late",instance="a:9464",job="billing",cluster="ottla"}'
+        values: '0x5 3x80'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaStreamsKeptRecords
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: OttlaStreamsKeptRecords
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              application_id: billing
+              reason: late
+              cluster: ottla
+            exp_annotations:
+              summary: "Application billing has kept records: late"
+              description: "It could not use them within the last hour. They wait for a redrive or a discard until they expire."
+              runbook: "docs/runbook.md#ottlastreamskeptrecords"
+      - eval_time: 75m
+        alertname: OttlaStreamsKeptRecords
+        exp_alerts: []
   - name: "a schedule with the problem unauthorized"
     interval: 15s
     input_series:

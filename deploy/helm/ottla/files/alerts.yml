@@ -489,6 +489,18 @@ groups:
           description: They are kept, and delivery resumes when the cause is gone.
           runbook: docs/runbook.md#ottlaschedulesstopped
 
+  - name: ottla-streams
+    rules:
+      # The application's instances export this series, so Prometheus must scrape them too.
+      - alert: OttlaStreamsKeptRecords
+        expr: sum by (cluster, application_id, reason) (increase(ottla_streams_dropped_records_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Application {{ $labels.application_id }} has kept records: {{ $labels.reason }}"
+          description: It could not use them within the last hour. They wait for a redrive or a discard until they expire.
+          runbook: docs/runbook.md#ottlastreamskeptrecords
+
   - name: ottla-transactions
     rules:
       - alert: OttlaTransactionOpenTooLong

@@ -75,6 +75,7 @@ afterEach(async () => {
 });
 
 const shows = (words: string | RegExp) => page.getByText(words).first().waitFor();
+const alertText = () => page.getByRole("alert").textContent();
 const click = (role: "link" | "button", name: string) =>
   page.getByRole(role, { name, exact: true }).click();
 
@@ -98,7 +99,7 @@ it("tells a user with few rights what is unknown, and why", async () => {
   await click("link", "app");
   await shows("The lag and event time of in are unknown");
   await shows("you need Read on topic app-streams.ledger");
-  await shows(`you need Describe on topic ${KEPT}`);
+  await shows(`you need Read on topic ${KEPT}`);
   expect(await page.locator('main [data-tone="good"]').count()).toBe(0);
   await look("viewer");
   const auth = { username: "viewer", password: PASSWORD };
@@ -119,7 +120,7 @@ it("leads from the group to the application's tasks and instances", async () => 
   await shows("http://127.0.0.1:1/q");
   await page.setViewportSize(PHONE);
   await click("link", "Kept records");
-  await page.getByRole("table", { name: "List of kept records" }).waitFor();
+  await page.getByLabel("Select 0").waitFor();
   await look("phone");
   expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(PHONE.width);
 });
@@ -133,16 +134,11 @@ it("keeps a refusal and a partial result on screen, and acts only on what it sho
   await click("button", "unmatched: 2");
   await click("button", "Send all back");
   await click("button", "Send back");
-  await page
-    .getByRole("alert")
-    .getByText(/Sent 0 kept records back.*Write/)
-    .waitFor();
+  expect(await alertText()).toMatch(/Sent 0 kept records back.*lacks the right to write/);
   await admin.createAcls([aclOf("operator", "write topic in")]);
   await click("button", "Send back");
-  await page
-    .getByRole("alert")
-    .getByText(/Sent 1 kept record back.*other steps.*still holds them/)
-    .waitFor();
+  await shows("Sent 1 kept record back.");
+  expect(await alertText()).toMatch(/Sent 1 kept record back.*other steps.*still holds them/);
   await look("partly");
   await admin.createAcls([aclOf("operator", `delete topic ${KEPT}`)]);
   await page.getByLabel(/Include partly processed/).check();

@@ -53,7 +53,7 @@ test("the command and the HTTP API describe an application alike", async () => {
   expect(stdout).toMatch(/^late +4\nunmatched +1\nThe oldest was kept at .*, and expires after/m);
   const { json } = await api("GET /streams/app");
   expect(Application.parse(json)).toEqual(
-    JSON.parse((await streams("describe", "app", "--json")).stdout),
+    JSON.parse((await streams("describe", "app", "--output", "json")).stdout),
   );
   expect((await api("GET /groups/app")).json.streamsApplication).toBe(true);
 });

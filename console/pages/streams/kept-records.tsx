@@ -101,8 +101,13 @@ function List(props: {
     ),
   };
   const { oldest } = kept;
+  const expiry =
+    oldest?.expiresAtMs == null ? "" : `, and expires after ${time(oldest.expiresAtMs)}`;
   return (
-    <Card>
+    <Card
+      title="Oldest first"
+      aside={oldest && `The oldest was kept at ${time(oldest.keptAtMs)}${expiry}`}
+    >
       <div class="toolbar">
         <Button
           compact
@@ -144,10 +149,7 @@ function List(props: {
         }
       </Loaded>
       <div class="card-footer">
-        <span>
-          {oldest && `The oldest was kept at ${time(oldest.keptAtMs)}`}
-          {oldest?.expiresAtMs != null && `, and expires after ${time(oldest.expiresAtMs)}`}
-        </span>
+        <span>{counted}</span>
         <CursorPager
           cursors={cursors}
           next={next}
@@ -178,7 +180,16 @@ function columnsOf(topic: string): readonly Column<KeptRecord>[] {
       whole: true,
       cell: ({ reason, partlyProcessed }) => (
         <>
-          {reason} {partlyProcessed && <Badge tone="warn">Partly processed</Badge>}
+          {reason}{" "}
+          {partlyProcessed && (
+            <span title="Other steps have processed it">
+              <Badge tone="warn">
+                <span>
+                  Partly<span class="wide-only"> processed</span>
+                </span>
+              </Badge>
+            </span>
+          )}
         </>
       ),
     },

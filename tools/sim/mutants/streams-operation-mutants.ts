@@ -53,6 +53,14 @@ export const STREAMS_OPERATION_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-redrives-into-retention",
+    file: CHANGE,
+    find: "(timestamp ?? Infinity) <",
+    replace: "Infinity <",
+    scenario: "streams-redrive",
+    seeds: "cluster",
+  },
+  {
     name: "streams-marks-a-refused-record",
     file: CHANGE,
     find: "marks = this.#marks.after(entries, new Set());",

@@ -16,7 +16,7 @@ import {
 import { EXPIRED, marksGroupOf, openKept, summaryOf } from "./kept-log.ts";
 import { readReports, readWaits } from "./member-reports.ts";
 import type { ApplicationDescription, KeptSummary } from "./operations-types.ts";
-import { findTopic, type Operator, patient, whyUnknown } from "./operator.ts";
+import { findTopic, type Operator, patient, retentionMsOf, whyUnknown } from "./operator.ts";
 import {
   describeTask,
   type GroupFacts,
@@ -97,6 +97,10 @@ class Look {
         tasks: isRebalancing ? null : own,
       };
     });
+    if (members.length === 0 && tasks.length === 0)
+      this.problems.push(
+        "The inputs are unknown: the group has no offsets in topics that you may describe.",
+      );
     if (members.length === 0) return { state: "stopped", instances, tasks };
     const worst =
       BY_URGENCY.find((state) => tasks.some((task) => task.state === state)) ?? "unknown";
@@ -110,8 +114,7 @@ class Look {
   async kept(): Promise<KeptSummary | null> {
     const [operator, name] = [this.#operator, keptTopicOf(this.#id)];
     const summary = await this.#unless("The kept records are unknown", async () => {
-      this.#need("describe", "topic", name);
-      if ((await findTopic(operator, name)) !== undefined) {
+      if (!operator.allows("describe", "topic", name) || (await findTopic(operator, name))) {
         this.#need("read", "topic", name);
         this.#need("describe", "group", marksGroupOf(this.#id));
       }
@@ -126,12 +129,7 @@ class Look {
   #retentionMs(name: string): Promise<number | null> {
     return this.#unless("When the kept records expire is unknown", async () => {
       this.#need("describe-configs", "topic", name);
-      const [config] = await this.#operator.admin.describeConfigs(
-        [{ type: "topic", name }],
-        patient(this.#operator),
-      );
-      const retentionMs = Number(config?.entries.find(({ key }) => key === "retention.ms")?.value);
-      return retentionMs >= 0 ? retentionMs : null;
+      return await retentionMsOf(this.#operator, name);
     });
   }
 

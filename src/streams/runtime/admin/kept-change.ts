@@ -20,7 +20,14 @@ import {
   openKept,
 } from "./kept-log.ts";
 import type { KeptChange, KeptRecord } from "./operations-types.ts";
-import { findTopic, type Operator, patient, rangeOf } from "./operator.ts";
+import {
+  findTopic,
+  type Operator,
+  patient,
+  rangeOf,
+  retentionMsOf,
+  whyUnknown,
+} from "./operator.ts";
 
 export interface KeptSelection {
   /** Every record, those with one reason, or those with these offsets in the kept topic. */
@@ -39,6 +46,8 @@ const TOPIC_REFUSALS = /^(TOPIC_AUTHORIZATION_FAILED|POLICY_VIOLATION)$/;
 /** Finding a refused record takes some aborted transactions. */
 const REFUSALS_COUNT = 1_000;
 const NAMED_COUNT = 5;
+/** For a topic whose settings the caller cannot read. */
+const DEFAULT_RETENTION_MS = 7 * 86_400_000;
 /** An instance's transactions last about a second. */
 const OPEN_TRANSACTION = { attempts: 20, retryMs: 250 };
 
@@ -49,7 +58,7 @@ export async function changeKept(
   topic: TopicDescription,
   request: ChangeRequest,
 ): Promise<KeptChange> {
-  const isVisible = request.before !== undefined || (await awaitCommits(operator, topic));
+  const isVisible = await awaitCommits(operator, topic, request.before);
   const producer = new Producer({
     ...operator.options,
     transactionalId: `${applicationId}-streams.redrive`,
@@ -75,11 +84,15 @@ export function noChange({ records }: KeptSelection): KeptChange {
 }
 
 /** Committed records can lie behind another instance's open transaction. False if they still do. */
-async function awaitCommits(operator: Operator, topic: TopicDescription): Promise<boolean> {
+async function awaitCommits(
+  operator: Operator,
+  topic: TopicDescription,
+  before = Infinity,
+): Promise<boolean> {
   const query = { topic: topic.name, partition: 0, offset: "end" } as const;
   const [end] = await operator.admin.listOffsets([query], patient(operator));
   for (let attempt = 0; attempt < OPEN_TRANSACTION.attempts; attempt++) {
-    if ((await rangeOf(operator, topic)).to >= (end?.offset ?? 0)) return true;
+    if ((await rangeOf(operator, topic)).to >= Math.min(before, end?.offset ?? 0)) return true;
     await operator.timers.sleep(OPEN_TRANSACTION.retryMs, operator.signal);
   }
   return false;
@@ -104,6 +117,8 @@ class Change {
   /** What kept the call from finishing. */
   readonly #failures: string[] = [];
   #inputs = new Map<string, TopicDescription>();
+  /** While no instance runs: for each input, the timestamp below which retention deletes records. */
+  readonly #expiredBeforeMs = new Map<string, number>();
   #marks: KeptMarks;
   #stored: StoredMarks;
   #count = 0;
@@ -204,13 +219,13 @@ class Change {
     );
   }
 
-  #obstacle({ partlyProcessed, reason, source }: KeptRecord): string | undefined {
+  #obstacle({ partlyProcessed, reason, source, timestamp }: KeptRecord): string | undefined {
     const { applicationId, request } = this.#parts;
     if (request.action === "discard") return undefined;
     if (source === null)
       return "the result of a timer or a window has no topic to return to, and can only be discarded";
     if (partlyProcessed && request.partlyProcessed !== true)
-      return "other steps have processed them and would do so again, so a redrive must include partly processed records explicitly";
+      return "other steps have processed them, and would count them twice; the option --partly-processed (partlyProcessed) accepts that";
     const { partition, topic } = source;
     // Anyone who can write to the kept topic chooses the headers, and the caller may have wider rights.
     const input = this.#inputs.get(topic);
@@ -218,6 +233,8 @@ class Change {
       return `${applicationId} does not read ${JSON.stringify(topic.slice(0, LIMITS.topicNameCharacters))}, or you lack Describe on it`;
     if (reason !== "wrong-partition" && input.partitions[partition] === undefined)
       return `${topic} has no partition ${partition}`;
+    if ((timestamp ?? Infinity) < (this.#expiredBeforeMs.get(topic) ?? 0))
+      return `they are older than the retention of ${topic}, which could delete them unread, so start ${applicationId} first`;
     return this.#refusedTopics.get(topic);
   }
 
@@ -226,6 +243,13 @@ class Change {
     const { group, offsets } = await readGroup(operator, applicationId);
     const subscribed = group?.members.flatMap(({ topics }) => topics) ?? [];
     const read = new Set([...subscribed, ...offsets.map(({ topic }) => topic)]);
+    for (const name of group?.members.length ? [] : read) {
+      const retentionMs = await retentionMsOf(operator, name).catch((thrown: unknown) => {
+        whyUnknown(thrown);
+        return DEFAULT_RETENTION_MS;
+      });
+      this.#expiredBeforeMs.set(name, operator.clock.wallMs() - (retentionMs ?? Infinity));
+    }
     const topics = await operator.admin.listTopics(patient(operator));
     return new Map(topics.filter(({ name }) => read.has(name)).map((each) => [each.name, each]));
   }

@@ -211,7 +211,7 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
             headerText(each, "trace"),
             headerText(each, REDRIVEN_FOR_HEADER),
           ])
-          .sort();
+          .sort((left, right) => Number(left[0]) - Number(right[0]));
       await stage.until(shown, [
         ["0", other, timestamp, 2, "t", "app"],
         ["2", own, timestamp, 2, "t", "app"],
@@ -239,6 +239,14 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       assert.equal(await offsetOf(stage, KEPT, "beginning"), await offsetOf(stage, KEPT, "end"));
       assert.equal((await redriveKeptRecords({ ...of(stage), records: "all" })).outcome, "nothing");
       assert.equal(await offsetOf(stage, "foreign", "end"), 0);
+
+      await keep(stage.options, "app", [{ value: "6", partition: own, timestamp: 1_000 }]);
+      await stage.until(async () => (await describe(stage)).state, "stopped", 60_000);
+      const old = await redriveKeptRecords({ ...of(stage), records: "all" });
+      assert.match(`${old.outcome} ${old.problems}`, /^refused .*start app first/);
+      const { app } = stage.start("one");
+      await stage.until(() => app.status().state, "running");
+      assert.equal((await redriveKeptRecords({ ...of(stage), records: "all" })).outcome, "done");
     },
   ),
 

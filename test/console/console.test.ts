@@ -177,6 +177,7 @@ describe("the shell", () => {
       "groups",
       "groups/billing",
       "queues",
+      "streams",
       "schedules",
       "brokers",
       "brokers/1",

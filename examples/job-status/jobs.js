@@ -17,8 +17,8 @@ const STATUS_TOPIC = "reports.status";
 
 export async function openJobs() {
   const admin = new Admin({ bootstrapServers });
-  // Compaction keeps each key's latest record, and retention removes it after 30 days.
-  const configs = { "cleanup.policy": "compact,delete", "retention.ms": 30 * 86_400_000 };
+  // Compaction keeps each key's latest record, until a record with a null value deletes it.
+  const configs = { "cleanup.policy": "compact" };
   const topics = [...JOB_TOPICS.map((name) => ({ name })), { name: STATUS_TOPIC, configs }];
   await admin.createTopics(topics, { ifNotExists: true });
   await admin.close();

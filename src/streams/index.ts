@@ -3,6 +3,7 @@
 /// <reference types="node" preserve="true" />
 
 export type { KeptReason } from "./core/kept-records.ts";
+export { type AcceptedGaps, acceptGaps, type MissedInput } from "./runtime/admin/accept-gaps.ts";
 export type { ApplicationOptions } from "./runtime/admin/application.ts";
 export {
   type DescribeApplicationOptions,

@@ -1,10 +1,19 @@
 /** Where the state of a compiled topology comes from, for the checks that it can continue. */
 
+import type { Entry } from "../ports/key-value-store.ts";
+
+/** Rejects unless the topology's codecs read these current rows of one changelog partition. */
+export type RowCheck = (rows: readonly Entry[]) => Promise<void>;
+
 export interface Lineage {
   /** For each source, the internal topics in which a record would count twice if it were read again. */
   readonly fed: ReadonlyMap<string, readonly string[]>;
   /** For each internal topic whose content depends on event time, the sources that share that time. */
   readonly timelines: ReadonlyMap<string, readonly string[]>;
+  /** For each changelog, the inputs and global tables whose values can reach it. */
+  readonly reachedBy: ReadonlyMap<string, readonly string[]>;
+  /** By the changelog's name. */
+  readonly rowChecks: ReadonlyMap<string, RowCheck>;
   /** By the store's name. */
   readonly origins: ReadonlyMap<string, StoreOrigin>;
   /** By the changelog's name. */

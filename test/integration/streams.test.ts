@@ -73,7 +73,11 @@ afterAll(async () => {
 });
 
 function create(...names: string[]): Promise<unknown> {
-  return admin.createTopics(names.map((name) => ({ name, partitions: 2 })));
+  const configsOf = (name: string) =>
+    name.startsWith("global-") ? { "cleanup.policy": "compact" } : {};
+  return admin.createTopics(
+    names.map((name) => ({ name, partitions: 2, configs: configsOf(name) })),
+  );
 }
 
 function sendEach(name: string, value: number): Promise<unknown> {

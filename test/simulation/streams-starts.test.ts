@@ -2,7 +2,12 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { resetApplication, Topology } from "../../src/streams/index.ts";
 import { Clients } from "../../src/streams/runtime/clients.ts";
-import { numbers, type Stage, streamsScenario } from "../../tools/sim/scenarios/streams/stage.ts";
+import {
+  numbers,
+  type Stage,
+  SUM,
+  streamsScenario,
+} from "../../tools/sim/scenarios/streams/stage.ts";
 
 async function play(script: (stage: Stage) => Promise<void>): Promise<void> {
   const { failure } = await streamsScenario("start", "a start", script).run();
@@ -140,6 +145,38 @@ test("an application stops if a partition was added and lost records while it wa
     heal();
     await stage.stops(running, /input has expired.*in-1/);
   }));
+
+test("an application stops if a partition that 0.6.0 left without an offset has lost records", () =>
+  play(async (stage) => {
+    await stage.create(2, "in");
+    const metadata = "streams/1 : :0 : : :";
+    await stage.admin.alterGroupOffsets("app", [
+      { topic: "in", partition: 0, offset: 0, metadata },
+    ]);
+    await stage.producer.send({ topic: "in", partition: 1, value: "1" });
+    await stage.admin.deleteRecords([{ topic: "in", partition: 1, beforeOffset: 1 }]);
+    await stage.stops(stage.start("one", copying()), /input has expired.*in-1/);
+  }));
+
+test.each([0, 1])("an input that was created again during a stop has lost %i records", (lost) =>
+  play(async (stage) => {
+    const topology = new Topology();
+    const both = topology.stream(numbers("in")).merge(topology.stream(numbers("more")));
+    both.aggregate("sums", SUM).toStream().to(numbers("out"));
+    await stage.create(1, "in", "more");
+    const { app } = stage.start("one", topology);
+    await stage.send("more", "a", 0);
+    await stage.send("in", "a", 1);
+    await stage.outputIs(0, 1);
+    await app.close();
+    await stage.admin.deleteTopics(["in"]);
+    await stage.create(1, "in");
+    for (const value of [2, 4]) await stage.send("in", "a", value);
+    await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: lost }]);
+    const one = stage.start("one", topology);
+    await (lost ? stage.stops(one, /input has expired.*in-0/) : stage.outputIs(0, 1, 3, 7));
+  }),
+);
 
 test("a reset removes the starts of an application that has committed nothing else", () =>
   play(async (stage) => {

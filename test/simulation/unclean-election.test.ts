@@ -1,11 +1,19 @@
 /** An unclean election loses records. Readers that had those must still get the new ones at their offsets. */
 import { expect, test } from "vitest";
 import { Admin, Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
-import { simulate } from "../../src/simulation/index.ts";
-import { codecs, Streams, Topology, topic as topicOf } from "../../src/streams/index.ts";
+import { type Simulation, simulate } from "../../src/simulation/index.ts";
+import {
+  acceptGaps,
+  codecs,
+  recoverApplication,
+  Streams,
+  Topology,
+  topic as topicOf,
+} from "../../src/streams/index.ts";
 
 const place = { topic: "events", partition: 0 };
 const { topic } = place;
+const text = { key: codecs.string, value: codecs.string };
 
 test("a stopped queue, and a group that commits no leader epoch, go back once", () =>
   simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
@@ -108,7 +116,6 @@ test("a stopped streams application counts the new records, and each once", () =
     };
     const countsOf = async (...keys: string[]) => {
       const topology = new Topology();
-      const text = { key: codecs.string, value: codecs.string };
       const counts = topology.stream(topicOf(topic, text)).count("n");
       await using app = new Streams(topology, {
         ...sim.clientOptions,
@@ -142,7 +149,6 @@ test("a streams application stops if its repartition topic has lost records", ()
     const count = async () => {
       await new Producer(sim.clientOptions).send({ ...place, key: "k", value: "" });
       const topology = new Topology();
-      const text = { key: codecs.string, value: codecs.string };
       topology
         .stream(topicOf(topic, text))
         .keyBy("all", () => "all", text)
@@ -167,6 +173,127 @@ test("a streams application stops if its repartition topic has lost records", ()
     await expect(count()).rejects.toThrow(
       /removed the records of app-all-repartition-0.*streams reset/,
     );
+  }));
+
+const LOSSY = { "min.insync.replicas": 1, "retention.ms": -1 };
+
+/** Starts an application that counts by key. `ended` has its error. */
+function counting(sim: Simulation, { hasKeyBy = false, stateDir = "/state" } = {}) {
+  const topology = new Topology();
+  const input = topology.stream(topicOf(topic, text));
+  const counts = (hasKeyBy ? input.keyBy("all", (_, { key }) => key, text) : input).count("n");
+  const options = { ...sim.clientOptions, applicationId: "app", stateDir };
+  const app = new Streams(topology, options);
+  return { app, ended: app.run().catch(String), get: (key: string) => app.query(counts).get(key) };
+}
+
+async function loseBroker2(sim: Simulation, lossy: string): Promise<void> {
+  await sim.killBroker(2);
+  await sim.startBroker(1);
+  await sim.runFor(20_000);
+  const partitions = [{ topic: lossy, partition: 0 }];
+  await new Admin(sim.clientOptions).electLeaders({ type: "unclean", partitions });
+}
+
+test("a streams task that commits a lost record's offset after the election skips no new record", () =>
+  simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    const write = async (name: string, ...keys: string[]) => {
+      await using producer = new Producer(sim.clientOptions);
+      await producer.sendBatch(
+        name,
+        keys.map((key) => ({ key, value: "" })),
+      );
+    };
+    await admin.createTopics([
+      { name: topic, assignment: [[1, 2]], configs: LOSSY },
+      { name: "busy", partitions: 1 },
+    ]);
+    const topology = new Topology();
+    const counts = topology
+      .stream(topicOf(topic, text))
+      .merge(topology.stream(topicOf("busy", text)))
+      .count("n");
+    const options = { ...sim.clientOptions, applicationId: "app", stateDir: "/state" };
+    await using app = new Streams(topology, options);
+    void app.run();
+    await write(topic, "kept");
+    await sim.stopBroker(1);
+    await write(topic, "lost", "lost");
+    await sim.runFor(20_000);
+    // Each commit for the other input repeats the offset of this one.
+    let isBusy = true;
+    const busy = (async () => {
+      await using producer = new Producer(sim.clientOptions);
+      while (isBusy) {
+        await producer.send({ topic: "busy", key: "busy", value: "" });
+        await sim.runFor(50);
+      }
+    })();
+    await loseBroker2(sim, topic);
+    await write(topic, "new", "new", "new");
+    await sim.runFor(20_000);
+    isBusy = false;
+    await busy;
+    const keys = ["kept", "lost", "new"];
+    expect(await Promise.all(keys.map((key) => app.query(counts).get(key)))).toEqual([1, 2, 3]);
+    const commits = await admin.listGroupOffsets("app");
+    expect(commits.map(({ leaderEpoch }) => leaderEpoch >= 0)).toEqual([true, true]);
+  }));
+
+test("a streams application stops if repartition records that it has not processed may be lost", () =>
+  simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+    const name = "app-all-repartition";
+    await new Admin(sim.clientOptions).createTopics([
+      { name: topic, partitions: 1 },
+      { name, assignment: [[1, 2]], configs: LOSSY },
+    ]);
+    const first = counting(sim, { hasKeyBy: true });
+    await sim.runFor(10_000);
+    await sim.stopBroker(1);
+    await loseBroker2(sim, name);
+    const stop = /may have removed the records of app-all-repartition-0.*--accept-gaps/;
+    expect(await first.ended).toMatch(stop);
+    expect(await counting(sim, { hasKeyBy: true }).ended).toMatch(stop);
+    const { truncated } = await acceptGaps({ ...sim.clientOptions, applicationId: "app" });
+    expect(truncated).toEqual([{ topic: name, partition: 0 }]);
+    const last = counting(sim, { hasKeyBy: true });
+    await new Producer(sim.clientOptions).send({ ...place, key: "k", value: "" });
+    await sim.runFor(20_000);
+    expect(await last.get("k")).toBe(1);
+  }));
+
+test("a changelog that has lost state and grown again is refused, and can be written anew", () =>
+  simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    const name = "app-n-changelog";
+    await admin.createTopics([
+      { name: topic, partitions: 1 },
+      { name, assignment: [[1, 2]], configs: { ...LOSSY, "cleanup.policy": "compact" } },
+    ]);
+    await new Producer(sim.clientOptions).send({ ...place, key: "k", value: "" });
+    const first = counting(sim);
+    await sim.runFor(20_000);
+    await sim.stopBroker(1);
+    await new Producer(sim.clientOptions).send({ ...place, key: "k", value: "" });
+    await sim.runFor(20_000);
+    await first.app.close();
+    await loseBroker2(sim, name);
+    const aborting = new Producer({ ...sim.clientOptions, transactionalId: "aborted" });
+    const abort = aborting.transaction(async (transaction) => {
+      await transaction.sendBatch(
+        name,
+        [..."abcd"].map((key) => ({ key, value: "" })),
+      );
+      throw new Error("abort");
+    });
+    await expect(abort).rejects.toThrow("abort");
+    const other = { stateDir: "/other" };
+    expect(await counting(sim, other).ended).toMatch(/app-n-changelog-0.*--state-dir/);
+    await sim.heal();
+    await admin.deleteTopics([name]);
+    await recoverApplication({ ...sim.clientOptions, applicationId: "app", stateDir: "/state" });
+    expect(await counting(sim, other).get("k")).toBe(2);
   }));
 
 test.each([0, 3])(

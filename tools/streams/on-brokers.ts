@@ -32,7 +32,8 @@ export async function checkOnBrokers(given: Case, { hasFaults = true } = {}): Pr
       faults: hasFaults ? ["brokers", "network", "processes"] : [],
       topics: [
         ...sources.map(({ name }) => ({ name, partitions })),
-        ...[GLOBAL_TOPIC, RESULTS_TOPIC, ATTEMPTS_TOPIC, KEPT].map((name) => ({
+        { name: GLOBAL_TOPIC, partitions: 1, configs: { "cleanup.policy": "compact" } },
+        ...[RESULTS_TOPIC, ATTEMPTS_TOPIC, KEPT].map((name) => ({
           name,
           partitions: 1,
         })),

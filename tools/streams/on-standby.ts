@@ -44,7 +44,8 @@ export async function checkOnStandby(given: Case, { hasFaults = true } = {}): Pr
   await settle(
     new Admin(options).createTopics([
       ...sources.map(({ name }) => ({ name, partitions: given.partitions })),
-      ...[GLOBAL_TOPIC, RESULTS_TOPIC].map((name) => ({ name, partitions: 1 })),
+      { name: GLOBAL_TOPIC, partitions: 1, configs: { "cleanup.policy": "compact" } },
+      { name: RESULTS_TOPIC, partitions: 1 },
     ]),
   );
   let producer = new Producer(options);

@@ -27,22 +27,29 @@ Examples:
   $ ottla streams reset billing --execute`,
     )
     .action(reset);
-  command(streams, "recover", "bring back deleted changelogs or lost offsets")
+  command(streams, "recover", "bring back deleted changelogs or lost offsets, or accept gaps")
     .option("--state-dir <path>", "write changelogs from the stateDir of one instance")
     .addOption(
       new Option("--offsets", "set rewound or expired offsets to the last commits").conflicts(
         "stateDir",
       ),
     )
+    .addOption(
+      new Option("--accept-gaps", "continue although stores lack records").conflicts([
+        "stateDir",
+        "offsets",
+      ]),
+    )
     .addHelpText(
       "after",
       `
-Stop all instances first. Use --state-dir for each instance's directory. The exit code is 1 while a
-partition still lacks its state.
+Stop all instances first, except for --accept-gaps. Use --state-dir for each instance's directory. The
+exit code is then 1 while a partition still lacks its state.
 
 Examples:
   $ ottla streams recover billing --state-dir /var/lib/billing --execute
-  $ ottla streams recover billing --offsets --execute`,
+  $ ottla streams recover billing --offsets --execute
+  $ ottla streams recover billing --accept-gaps`,
     )
     .action(recover);
 }
@@ -110,13 +117,18 @@ const ACTIONS: Readonly<Record<ChangelogRecovery["result"], string>> = {
 
 async function recover(
   applicationId: string,
-  options: Options & { readonly stateDir?: string; readonly offsets?: true },
+  options: Options & {
+    readonly stateDir?: string;
+    readonly offsets?: true;
+    readonly acceptGaps?: true;
+  },
 ): Promise<void> {
   const { recoverApplication } = await import("../../streams/runtime/admin/recover.ts");
   const { execute: executed = false, stateDir } = options;
   if (options.offsets) return await setOffsets(applicationId, options);
+  if (options.acceptGaps) return await goOnWithGaps(applicationId, options);
   if (stateDir === undefined)
-    throw new UsageError("specify what to recover: --state-dir or --offsets");
+    throw new UsageError("specify what to recover: --state-dir, --offsets or --accept-gaps");
   const results = await recoverApplication({
     ...applicationOptions(applicationId, options),
     stateDir,
@@ -145,4 +157,31 @@ async function setOffsets(applicationId: string, options: Options): Promise<void
   const rows = offsets.map(({ offset, partition, topic }) => [topic, partition, offset]);
   await writeLine(formatTable(["TOPIC", "PARTITION", "NEW-OFFSET"], rows));
   if (!executed) note("Dry run: nothing was changed. Add --execute to commit these offsets.");
+}
+
+async function goOnWithGaps(applicationId: string, options: Options): Promise<void> {
+  const { acceptGaps } = await import("../../streams/runtime/admin/accept-gaps.ts");
+  const { execute: executed = false } = options;
+  const gaps = await acceptGaps(applicationOptions(applicationId, options));
+  if (options.output === "json") return await writeJson({ applicationId, ...gaps, executed });
+  const rows = [
+    ...gaps.missed.map(({ endOffset, partition, startOffset, store, topic }) => {
+      const offsets = gaps.isGrowing
+        ? `from ${startOffset} until it is back (${endOffset - startOffset} so far)`
+        : `${startOffset} to ${endOffset - 1}`;
+      return [topic, partition, `the store "${store}" misses offsets ${offsets}`];
+    }),
+    ...gaps.truncated.map(({ partition, topic }) => [
+      topic,
+      partition,
+      "an unclean election or a recovery may have removed records",
+    ]),
+  ];
+  if (rows.length === 0) return await writeLine(`${applicationId} has no gaps to accept.`);
+  await writeLine(formatTable(["TOPIC", "PARTITION", "GAP"], rows));
+  note(
+    executed
+      ? `${applicationId} can continue without these records.`
+      : "Dry run: nothing was changed. Add --execute to continue without these records.",
+  );
 }

@@ -95,6 +95,7 @@ export function describedTopic({
         isr: each.isr,
         elr: each.elr,
         lastKnownElr: each.lastKnownElr,
+        ...(each.lossEpoch > 0 && { lossEpoch: each.lossEpoch }),
         offlineReplicas: each.offlineReplicas,
       }))
       .sort((left, right) => left.partition - right.partition),

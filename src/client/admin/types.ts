@@ -109,6 +109,8 @@ export interface PartitionDescription {
   /** Eligible leader replicas outside the ISR (KIP-966). */
   readonly elr: readonly BrokerId[];
   readonly lastKnownElr: readonly BrokerId[];
+  /** The leader epoch of the last unclean election or recovery, which may have lost records. Absent if there was none. */
+  readonly lossEpoch?: LeaderEpoch;
   readonly offlineReplicas: readonly BrokerId[];
 }
 

@@ -2,6 +2,7 @@
  * A consumer whose caller chooses the partition to take records from, and adds and removes single
  * partitions. `ottla/streams` needs that to merge inputs by timestamp and to restore stores.
  */
+import { type LeaderEpoch, NONE } from "../../core/model/ids.ts";
 import { ChangeSignal } from "../change-signal.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
 import type { RawRecord } from "./core/messages.ts";
@@ -77,12 +78,14 @@ export class PartitionFeed {
     this.driver.touch();
   }
 
-  seek(state: PartitionState, start: StartOffset): void {
+  /** `epoch` is the one that `start` was committed with. */
+  seek(state: PartitionState, start: StartOffset, epoch: LeaderEpoch = NONE): void {
     const { core } = this.driver;
     const { consumedEpoch, failed, position } = state;
     core.seek(state, start);
     // The epoch shows whether the log is truncated below this offset before the first fetch.
-    if (start === position && !failed) core.reposition(state, start, consumedEpoch);
+    if (typeof start === "number" && epoch !== NONE) core.reposition(state, start, epoch);
+    else if (start === position && !failed) core.reposition(state, start, consumedEpoch);
     // The log may have grown while the partition was not fetched.
     state.lastStableOffset = -1;
     this.driver.touch();

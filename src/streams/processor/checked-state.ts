@@ -2,11 +2,11 @@
 
 import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
 import { type Batch, FAILED } from "../core/batch.ts";
-import type { Owner, StateFormat } from "../core/operator.ts";
+import type { Format, Owner, StateFormat } from "../core/operator.ts";
 import type { Binary } from "../core/rows.ts";
 import { changedPath } from "../json-values.ts";
 import type { ProcessorOptions, RecordLimit } from "../plan.ts";
-import { explain, isSetupError, keyName, warnProcess } from "./failures.ts";
+import { explain, isSetupError, keyName, unreadableState, warnProcess } from "./failures.ts";
 import { bytesOf, type TopicFormat } from "./formats.ts";
 
 /** The most that a row adds to its record key and data: prefixes, times and its timestamp. */
@@ -14,7 +14,6 @@ const ROW_BYTES = 40;
 /** The JSON of two timestamps. */
 const LIST_ITEM_BYTES = 36;
 
-const UNREADABLE = "cannot read the state";
 const REFUSED = "cannot hold the new state";
 const ONE_WAY = "could not read back the new state";
 
@@ -41,7 +40,9 @@ export class CheckedState implements StateFormat {
   }
 
   read(data: Binary, owner: Owner): unknown {
-    return this.#decode(data, owner, UNREADABLE);
+    return decode(this.#format, data, (error) => {
+      throw unreadableState(this.#store, "state of the key", owner.id!, error);
+    });
   }
 
   write(value: unknown, owner: Owner): unknown {
@@ -89,7 +90,7 @@ export class CheckedState implements StateFormat {
         invalidArgument("the deserializer's result", value, "a value"),
       );
     };
-    const value = this.#decode(data, owner, ONE_WAY);
+    const value = decode(this.#format, data, (error) => this.#report(owner, ONE_WAY, error));
     return isPromiseLike(value) ? value.then(judge) : judge(value);
   }
 
@@ -102,16 +103,6 @@ export class CheckedState implements StateFormat {
     this.#alert = undefined;
   }
 
-  #decode(data: Binary, owner: Owner, problem: string): unknown {
-    try {
-      const value = this.#format.decode(data);
-      if (!isPromiseLike(value)) return value;
-      return value.then(undefined, (error) => this.#report(owner, problem, error));
-    } catch (error) {
-      return this.#report(owner, problem, error);
-    }
-  }
-
   #report(owner: Owner, problem: string, error: unknown): typeof FAILED {
     if (isSetupError(error)) throw error;
     this.#fail(
@@ -119,5 +110,26 @@ export class CheckedState implements StateFormat {
       explain(`the store "${this.#store}" ${problem} of the key ${keyName(owner.id!)}`, error),
     );
     return FAILED;
+  }
+}
+
+/** The codec for the keys of stored rows. */
+export function storedKeys(store: string, format: Format): Format {
+  return {
+    encode: (key) => format.encode(key),
+    decode: (id) =>
+      decode(format, id, (error) => {
+        throw unreadableState(store, "stored key", id, error);
+      }),
+  };
+}
+
+/** It returns a promise only if the codec does. */
+function decode(format: Format, data: Binary, onError: (error: unknown) => unknown): unknown {
+  try {
+    const value = format.decode(data);
+    return isPromiseLike(value) ? value.then(undefined, onError) : value;
+  } catch (error) {
+    return onError(error);
   }
 }

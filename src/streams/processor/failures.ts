@@ -21,7 +21,16 @@ const SETUP_ERRORS: readonly ErrorCode[] = [
 
 /** It says nothing about the record. Every record would follow it to the dead-letter topic. */
 export function isSetupError(error: unknown): boolean {
-  return SETUP_ERRORS.includes(toOttlaError(error).code);
+  return error instanceof UnreadableState || SETUP_ERRORS.includes(toOttlaError(error).code);
+}
+
+class UnreadableState extends OttlaError {}
+
+/** The deployment is to blame for a stored row that its codec refuses, unless the registry has failed. */
+export function unreadableState(store: string, part: string, id: Binary, cause: unknown): unknown {
+  if (isSetupError(cause)) return cause;
+  const message = `the store "${store}" cannot read the ${part} ${keyName(id)}: ${toOttlaError(cause).message}; deploy a codec that also reads the stored form, or reset the application`;
+  return new UnreadableState("INVALID_RECORD", message, { cause, field: "topology" });
 }
 
 export function explain(context: string, cause: unknown): OttlaError {

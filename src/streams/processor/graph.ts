@@ -28,6 +28,8 @@ export interface GraphStore {
   /** Everything that decides what the rows mean. A store with another layout cannot be reused. */
   readonly layout: string;
   readonly value: Codec<unknown>;
+  /** For a join of streams, the codec of the right side. */
+  readonly otherValue?: Codec<unknown>;
   /** The topic that the codec is told. Default: the changelog. */
   readonly valueTopic?: string;
   readonly isQueryable?: boolean;

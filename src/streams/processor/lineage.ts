@@ -1,7 +1,9 @@
 /** Finds which state depends on which input, for the checks of offsets and deployments. */
 import type { Lineage, PendingRules, StoreOrigin } from "../lineage.ts";
 import { isStateful, reachable, type Step, stepTitle, streamInputsOf } from "./graph.ts";
+import { hostOf } from "./held/holders.ts";
 import type { Naming } from "./naming.ts";
+import { rowCheckOf } from "./stored-rows.ts";
 import type { Timing } from "./timing.ts";
 
 export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing): Lineage {
@@ -60,7 +62,33 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
       pending.set(changelog, { ...rules, holdsMs: Math.max(rules.holdsMs, earlierMs(changelog)) });
     }
   };
-  return { fed, timelines, origins, pending, keepHolds };
+  const rowChecks = new Map(
+    steps
+      .filter(isStateful)
+      .map((step) => [naming.changelog(step.store), rowCheckOf(step, naming)]),
+  );
+  const reachedBy = reachingTopics(steps, naming, timing);
+  return { fed, timelines, reachedBy, rowChecks, origins, pending, keepHolds };
+}
+
+function reachingTopics(
+  steps: readonly Step[],
+  naming: Naming,
+  timing: Timing,
+): Lineage["reachedBy"] {
+  const feeders = ({ inputs, source }: Step): readonly Step[] =>
+    source
+      ? steps.filter(({ sink }) => sink && naming.topic(sink) === naming.topic(source))
+      : inputs;
+  const found = new Map<string, string[]>();
+  for (const step of steps.filter((each) => each.store || timing.holds(each))) {
+    const changelog = naming.changelog({ name: hostOf(step)! });
+    const topics = reachable([step], feeders).flatMap(({ global, source }) =>
+      source?.isRepartition ? [] : ((source ?? global)?.name ?? []),
+    );
+    found.set(changelog, [...new Set([...(found.get(changelog) ?? []), ...topics])]);
+  }
+  return found;
 }
 
 function sidesOf({ inputs }: Step, naming: Naming, timing: Timing): PendingRules {

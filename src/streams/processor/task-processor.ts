@@ -28,7 +28,7 @@ import type {
 } from "../plan.ts";
 import { BatchMeter, keepsUpdates } from "./batch-meter.ts";
 import { BufferedRows } from "./buffered-rows.ts";
-import { CheckedState } from "./checked-state.ts";
+import { CheckedState, storedKeys } from "./checked-state.ts";
 import { drive } from "./drive.ts";
 import { dropsOf, orderWarningOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
@@ -359,7 +359,9 @@ export class TaskProcessor implements Processor {
       signal: () => this.#input!.signal,
       store: (step) => {
         const { key, value } = naming.storeFormats(step);
-        return { rows: this.#stores.get(step.store.name)!, key, value: checked(step, value) };
+        const { name } = step.store;
+        const rows = this.#stores.get(name)!;
+        return { rows, key: storedKeys(name, key), value: checked(step, value) };
       },
       time: (step) => ({
         ...this.inputs.timeOf(step),

@@ -8,9 +8,10 @@ import type { ClientEnvironment } from "../../client/environment.ts";
 import type { ClientOptions } from "../../client/options.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { CheckedClock } from "./checked-clock.ts";
-import type { CopiedTopic, LogEnd } from "./core/checkpoint.ts";
+import type { LogEnd } from "./core/checkpoint.ts";
 import type { Committed } from "./core/continuity.ts";
 import { type TimedCommit, withoutStarts } from "./core/starts.ts";
+import type { TopicSettings } from "./core/topic-settings.ts";
 
 export const RETRY_MS = 250;
 /** How often topics are checked for new partitions. */
@@ -30,6 +31,8 @@ export class Clients {
   readonly feed: PartitionFeed;
   readonly environment: ClientEnvironment;
   readonly checkedClock: CheckedClock;
+  /** For each changelog and global table, how long its local copies may keep an old value, in ms. */
+  readonly erasureLimitsMs = new Map<string, number>();
   restoredRecords = 0;
   readonly #alerted = new Set<string>();
   #wasReached = false;
@@ -139,14 +142,9 @@ export class Clients {
     return undefined;
   }
 
-  async settingsOf(
-    { id, name, rewindEpoch }: TopicDescription,
-    signal: AbortSignal,
-  ): Promise<CopiedTopic & { readonly cleanupPolicy: string | undefined }> {
+  async settingsOf(name: string, signal: AbortSignal): Promise<TopicSettings> {
     const [config] = await this.admin.describeConfigs([{ type: "topic", name }], { signal });
-    const setting = (key: string) => config?.entries.find((entry) => entry.key === key)?.value;
-    const deleteRetentionMs = Number(setting("delete.retention.ms"));
-    return { name, id, rewindEpoch, deleteRetentionMs, cleanupPolicy: setting("cleanup.policy") };
+    return new Map(config?.entries.map(({ key, value }) => [key, value]));
   }
 
   /** Committed records can lie beyond the last stable offset, after an open transaction (KAFKA-10167). */

@@ -331,11 +331,13 @@ export class Task {
 
   /** The position is not committed, because it is after the records that wait in the queues. */
   #commits(): CommitOffsetMessage[] {
-    return this.inputs.flatMap(({ partition, topic, topicId }) => {
+    return this.inputs.flatMap((input) => {
+      const { partition, topic, topicId } = input;
       const offset = this.#offsets.get(topic);
       if (offset === undefined) return [];
       const metadata = this.#metadata(this.#noted.get(topic)?.note ?? "", offset);
-      return [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
+      const leaderEpoch = input.epochOfCommit(offset);
+      return [{ topic, topicId, partition, offset, leaderEpoch, metadata }];
     });
   }
 
@@ -577,7 +579,7 @@ export class Task {
     this.commits = [];
     this.#hasBatch = false;
     for (const [at, input] of this.inputs.entries()) {
-      const { from, isNew, metadata, offset } = committed[at]!;
+      const { from, isNew, leaderEpoch, metadata, offset } = committed[at]!;
       // A repartition topic has no retention, and `restoreTask` has checked its start.
       if (isNew && !topics.isInternal(input.topic)) this.#unstarted.add(input.topic);
       if (offset >= 0) {
@@ -586,7 +588,7 @@ export class Task {
         const startsAnew = this.#parts.topics.hasLedger && isStateless(metadata);
         this.#noted.set(input.topic, { offset, note: startsAnew ? "" : timeNoteOf(metadata) });
       }
-      feed.seek(input, from ?? "beginning");
+      feed.seek(input, from ?? "beginning", leaderEpoch);
     }
   }
 }

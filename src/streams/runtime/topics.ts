@@ -1,5 +1,6 @@
 /** Checks an application's topics against its topology, and creates the internal ones. */
 
+import { abortable } from "../../client/abort.ts";
 import type { NewTopic, TopicDescription } from "../../client/admin/types.ts";
 import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -8,7 +9,7 @@ import type { StoreOrigin } from "../lineage.ts";
 import type { Plan, Subtopology } from "../plan.ts";
 import { countInstances, withFailovers } from "./admin/application.ts";
 import type { Clients } from "./clients.ts";
-import { type CopiedTopic, wasRewound } from "./core/checkpoint.ts";
+import { type CopiedTopic, copiedTopic, wasRewound } from "./core/checkpoint.ts";
 import { hasNotes } from "./core/commit-notes.ts";
 import {
   type Committed,
@@ -23,8 +24,9 @@ import {
   storeNotesOf,
   withNotes,
 } from "./core/continuity.ts";
-import { checkGaps, gapRows } from "./core/gaps.ts";
+import { checkGaps, gapRows, newStoreRows, sourcesFeeding } from "./core/gaps.ts";
 import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entries.ts";
+import { lossError, openLosses } from "./core/losses.ts";
 import {
   checkDefinitions,
   checkRewoundTime,
@@ -37,6 +39,9 @@ import { internalTopics, taskCounts } from "./core/task-counts.ts";
 import type { Settings } from "./options.ts";
 import { sharedCalls } from "./shared-calls.ts";
 import { checkAdoption } from "./state/adoption.ts";
+import { checkCodecs } from "./state/codec-check.ts";
+import { ErasureLimits } from "./state/erasure-limits.ts";
+import { inspectGlobalTopic } from "./state/global-copy.ts";
 import { KeptTopics } from "./state/kept-topics.ts";
 import { Ledger } from "./state/ledger.ts";
 
@@ -61,6 +66,7 @@ export class Topics {
   readonly #sources: readonly string[];
   readonly #internal: readonly string[];
   readonly #ledger: Ledger;
+  readonly #erasure: ErasureLimits;
   readonly #ids = new Map<string, string>();
   /** The instance's signal. A task's own must not end a refresh that other tasks wait for. */
   #stop: AbortSignal | undefined;
@@ -73,6 +79,7 @@ export class Topics {
     const { applicationId } = settings;
     this.#ledger = new Ledger(clients, applicationId);
     this.history = { applicationId, entries: this.#ledger.entries, ids: this.#ids };
+    this.#erasure = new ErasureLimits(clients, plan.lineage);
     this.kept = new KeptTopics(clients, plan, this.history);
     this.#sources = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
     this.#internal = plan.subtopologies.flatMap(internalTopics);
@@ -146,11 +153,6 @@ export class Topics {
     const counts = countsOf(existing);
     this.known = new KnownPartitions(counts, stored);
     const tasks = taskCounts(subtopologies, counts);
-    const missing = [...tasks].flatMap(([subtopology, partitions]) =>
-      internalTopics(subtopology)
-        .filter((name) => !counts.has(name))
-        .map((name) => this.#newTopic(name, partitions)),
-    );
     for (const each of [ledgerTopic, ...found])
       if (each !== undefined) this.#ids.set(each.name, each.id);
     this.history = await withFailovers(clients, this.history, offsets, signal);
@@ -178,16 +180,33 @@ export class Topics {
       const facts = { topics: existing, offsets, localStores };
       await checkAdoption({ clients, applicationId, plan: this.#plan, signal, ...facts });
     }
-    this.#reportAddedStores(offsets);
+    await this.#checkTables(existing, signal);
+    await this.#erasure.readInputs(signal);
     this.#reportFailover(offsets);
     this.#keepHolds();
     if (ledgerTopic !== undefined) await ledger.write(discarded, signal);
+    const missing = [...tasks].flatMap(([subtopology, partitions]) =>
+      internalTopics(subtopology)
+        .filter((name) => !counts.has(name))
+        .map((name) => this.#newTopic(name, partitions)),
+    );
     if (hasLedger && ledgerTopic === undefined)
       missing.push(ledger.newTopic(this.#settings.replicationFactor));
     if (missing.length > 0)
       await clients.admin.createTopics(missing, { ifNotExists: true, signal });
-    await this.check(signal);
+    const internal = await this.#checkTopics(signal);
     if (hasLedger) await this.#register(offsets, sinks, signal);
+    await this.#checkLosses(internal, signal);
+  }
+
+  /** Rejects if a global table would lack rows, or if a codec cannot read its store. */
+  async #checkTables(topics: readonly TopicDescription[], signal: AbortSignal): Promise<void> {
+    const { globalTopics, lineage } = this.#plan;
+    for (const topic of topics) {
+      if (globalTopics.includes(topic.name)) await inspectGlobalTopic(this.#clients, topic, signal);
+      const check = lineage.rowChecks.get(topic.name);
+      if (check !== undefined) await checkCodecs(this.#clients, topic, check, signal);
+    }
   }
 
   /** Reads what a task that starts from these offsets needs from the ledger. */
@@ -201,16 +220,20 @@ export class Topics {
     const withCommits = tasks.flat().some(({ metadata }) => !hasNotes(metadata));
     await this.#ledger.read(topic, signal, { withCommits });
     checkNoReset(this.history);
-    await (withCommits ? this.check(signal) : this.kept.report(signal));
+    await (withCommits ? this.#checkTopics(signal) : this.kept.report(signal));
+  });
+
+  /** A task calls it before it restores its stores, which may have the only copy of lost state. */
+  readonly checkLosses = sharedCalls<void>(async () => {
+    const signal = this.#stop as AbortSignal;
+    const internal = await Promise.all(this.#internal.map((name) => this.#describe(name, signal)));
+    await this.#checkLosses(internal, signal);
   });
 
   /** A task calls it before it first processes. Rejects if one of its stores cannot continue after a gap. */
   readonly recordGaps = sharedCalls<readonly Committed[]>(async (tasks) => {
     const inputs = tasks.flat();
-    for (const { message, store } of inputs.flatMap((each) =>
-      checkGaps(this.history, this.#plan, each),
-    ))
-      this.#clients.alert("OTTLA_STREAMS_MISSED_INPUT", { store }, message);
+    for (const each of inputs) checkGaps(this.history, this.#plan, each);
     const rows = inputs.flatMap((each) => gapRows(this.history, this.#plan, each));
     await this.#ledger.write(rows, this.#stop as AbortSignal);
   });
@@ -233,16 +256,31 @@ export class Topics {
 
   /** Rejects if a topic is gone, or no longer fits the state. */
   async check(signal: AbortSignal): Promise<void> {
+    await this.#erasure.readInputs(signal);
+    await this.#checkLosses(await this.#checkTopics(signal), signal);
+  }
+
+  async #checkLosses(internal: readonly TopicDescription[], signal: AbortSignal): Promise<void> {
+    if (openLosses(this.history, internal).length === 0) return;
+    // An operator may have accepted the loss since the ledger was read.
+    await abortable(this.refresh([]), signal);
+    const [loss] = openLosses(this.history, internal);
+    if (loss !== undefined) throw lossError(this.#settings.applicationId, loss);
+  }
+
+  /** Returns the changelogs and repartition topics. */
+  async #checkTopics(signal: AbortSignal): Promise<TopicDescription[]> {
     const clients = this.#clients;
     const names = [...new Set([...this.#sources, ...this.#internal])];
     if (this.hasLedger) names.push(this.#ledger.name);
     const found = await Promise.all(names.map((name) => this.#describe(name, signal)));
     this.#tasks = taskCounts(this.#plan.subtopologies, countsOf(found));
     const changelogs = found.filter(({ name }) => !this.#sources.includes(name));
-    for (const topic of await Promise.all(
-      changelogs.map((each) => clients.settingsOf(each, signal)),
-    )) {
-      const { cleanupPolicy, name } = topic;
+    const all = await Promise.all(changelogs.map(({ name }) => clients.settingsOf(name, signal)));
+    for (const [at, settings] of all.entries()) {
+      const topic = copiedTopic(changelogs[at]!, settings);
+      const { name } = topic;
+      const cleanupPolicy = settings.get("cleanup.policy");
       if (cleanupPolicy !== "compact") {
         const message = `cleanup.policy of ${name} is ${cleanupPolicy}; expected compact, because retention would delete state`;
         throw new OttlaError("INVALID_CONFIG", message, { field: "cleanup.policy" });
@@ -254,8 +292,10 @@ export class Topics {
       }
       // A broker with older metadata may have answered.
       this.#changelogs.set(name, { ...topic, rewindEpoch: known.rewindEpoch });
+      await this.#erasure.apply(name, settings, signal);
     }
     await this.kept.report(signal);
+    return found.filter(({ name }) => this.#internal.includes(name));
   }
 
   /** A version without internal topics uses the ledger of other versions, but needs no ACL for one. */
@@ -370,18 +410,6 @@ export class Topics {
     }
   }
 
-  #reportAddedStores(offsets: readonly Committed[]): void {
-    const { applicationId } = this.#settings;
-    for (const { changelogTopic, name } of storesOf(this.#plan)) {
-      const read = offsets.find(
-        ({ metadata, topic }) => hasNotes(metadata) && this.fedBy(topic).includes(changelogTopic),
-      );
-      if (read === undefined || this.#ids.has(changelogTopic)) continue;
-      const message = `the added store "${name}" starts empty, at the current offsets of ${read.topic}; if it needs the earlier records, ${startOver(applicationId)}`;
-      this.#clients.alert("OTTLA_STREAMS_ADDED_STORE", { store: name }, message);
-    }
-  }
-
   /** Enters the internal topics in the ledger, and the commits that were made without one. */
   async #register(
     offsets: readonly Committed[],
@@ -392,12 +420,21 @@ export class Topics {
     const unrecorded = offsets.filter(
       (each) => hasNotes(each.metadata) && !entries.lastCommit(each),
     );
+    const partitionsOf = (source: string): number =>
+      this.tasksOf(
+        this.#plan.subtopologies.find(({ sources }) =>
+          sources.some(({ topic }) => topic === source),
+        )!,
+      );
     const rows = [
+      // An earlier version opens gaps only for the topics that the ledger has.
+      ...newStoreRows(this.history, this.#plan, partitionsOf),
       ...this.#internal.map((name) =>
         ledgerRows.topic(name, {
           ...this.#idsOf(name),
           ...this.#plan.lineage.pending.get(name),
           definition: definitionOf(this.#plan, name),
+          fedBy: sourcesFeeding(this.#plan, name),
         }),
       ),
       ...unrecorded.map((each) => this.#commitRow(each)),
@@ -426,7 +463,9 @@ export class Topics {
   }
 
   #newTopic(name: string, partitions: number): NewTopic {
-    const configs = this.#sources.includes(name) ? REPARTITION : CHANGELOG;
+    const configs = this.#sources.includes(name)
+      ? REPARTITION
+      : { ...CHANGELOG, ...this.#erasure.configsOf(name) };
     return { name, partitions, replicationFactor: this.#settings.replicationFactor, configs };
   }
 }

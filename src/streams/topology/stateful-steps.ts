@@ -199,7 +199,7 @@ export function streamJoinStep(rule: JoinRule, options: unknown): StatefulDefini
     graceMs: times.graceMs,
     closeAfterIdleMs,
     holdsMs: () => (rule.isLeftJoin ? times.withinMs + times.graceMs + 1 : undefined),
-    store: { name, layout: "the inputs of a join", value: left },
+    store: { name, layout: "the inputs of a join", value: left, otherValue: right },
     operator: (task, step) => {
       const { rows, key, value } = task.store(step);
       const store = { rows, key, left: value, right: task.otherFormat(step, right) };

@@ -43,7 +43,10 @@ export async function writeStreamsFixture(build: Build, release: Release): Promi
   const { bootstrapServers } = cluster;
   await using admin = new build.sdk.Admin({ bootstrapServers });
   const topics = ["events", "prices", "labels", "results"];
-  await admin.createTopics(topics.map((name) => ({ name, partitions: PARTITIONS.length })));
+  const configsOf = (name: string) => (name === "labels" ? { "cleanup.policy": "compact" } : {});
+  await admin.createTopics(
+    topics.map((name) => ({ name, partitions: PARTITIONS.length, configs: configsOf(name) })),
+  );
   await using producer = new build.sdk.Producer({ bootstrapServers });
   for (const topic of ["prices", "labels"]) {
     const rows = KEYS.map((key) => ({ key, value: `${topic} of ${key}`, timestamp: 1 }));
@@ -74,10 +77,13 @@ export async function continueStreams(
   extract(filesOf(release).broker, cluster.dataOf(1));
   if (hasLocalState) extract(filesOf(release).state, stateOf(cluster));
   await cluster.start(1, build);
-  const eventsCount = await sendEvents(build, cluster, LATER_MS);
-  const restoredCount = await processRecords(build, cluster, PASSES_COUNT * eventsCount + 1);
   const { bootstrapServers } = cluster;
   await using admin = new build.sdk.Admin({ bootstrapServers });
+  // The upgrade step for a global table over a topic with retention.
+  const changes = [{ key: "cleanup.policy", operation: "set", value: "compact" }] as const;
+  await admin.alterConfigs([{ type: "topic", name: "labels", changes }], { confirm: true });
+  const eventsCount = await sendEvents(build, cluster, LATER_MS);
+  const restoredCount = await processRecords(build, cluster, PASSES_COUNT * eventsCount + 1);
   await eventually("the last transaction has its markers", async () =>
     (await admin.listTransactions()).every(({ state }) => !state.startsWith("Prepare")),
   );

@@ -151,7 +151,7 @@ it("names stored state that a new codec cannot read", async () => {
   const task = taskOf(STORES.aggregate(CODECS["cannot be decoded"]), { state: old.state });
   task.add("in", records([1]), 1);
   await expect(task.drain()).rejects.toThrow(
-    'offset 1 of in-0: the store "s" cannot read the state of the key "a": unlucky',
+    'the store "s" cannot read the state of the key "a": unlucky',
   );
 });
 

@@ -208,7 +208,7 @@ describe("failures", () => {
   });
 
   it.each([{ sizeMs: 1 }, { gapMs: 1 }])(
-    "sets aside a window of %o that a new codec cannot read",
+    "stops at a window of %o that a new codec cannot read",
     async (window) => {
       const version = (value: typeof json) =>
         pipeline((input) => {
@@ -227,11 +227,7 @@ describe("failures", () => {
         version({ ...json, deserializer: (bytes) => (`${bytes}` === "7" ? fails("old")() : 1) }),
       );
       task.add("in", [record("b", "1", 5)], 1);
-      const batches = await task.drain();
-      expect(outputsOf(batches)).toEqual([]);
-      expect(batches.flatMap(({ failures }) => failures)).toMatchObject([
-        { record: { value: Buffer.from("7") } },
-      ]);
+      await expect(task.drain()).rejects.toThrow('cannot read the state of the key "a": old');
     },
   );
 });

@@ -38,7 +38,10 @@ import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
 import { SET_ASIDE_MUTANTS } from "./set-aside-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
-import { STREAMS_CONTINUITY_MUTANTS } from "./streams-continuity-mutants.ts";
+import {
+  STREAMS_CONTINUITY_MUTANTS,
+  STREAMS_CONTINUITY_TEST_MUTANTS,
+} from "./streams-continuity-mutants.ts";
 import { STREAMS_MUTANTS } from "./streams-mutants.ts";
 import { STREAMS_OPERATION_MUTANTS } from "./streams-operation-mutants.ts";
 import { STREAMS_PROGRESS_MUTANTS } from "./streams-progress-mutants.ts";
@@ -52,6 +55,7 @@ export const TEST_MUTANTS: readonly TestMutant[] = [
   ...KEPT_RECORD_MUTANTS,
   ...LOGIN_MUTANTS,
   ...QUEUE_OPERATION_TEST_MUTANTS,
+  ...STREAMS_CONTINUITY_TEST_MUTANTS,
 ];
 
 export const MUTANTS: readonly Mutant[] = [

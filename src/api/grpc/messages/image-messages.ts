@@ -70,6 +70,7 @@ function partitionMessage(
     replicas: image.replicas,
     isr: image.isr,
     elr: image.elr,
+    lossEpoch: image.lossEpoch ?? 0,
     lastKnownElr: image.lastKnownLeader < 0 ? [] : [image.lastKnownLeader],
     offlineReplicas: image.replicas.filter((id) => !live.has(id)),
   };

@@ -586,10 +586,14 @@ export class FetchCore {
       // The log was truncated at one end, so the buffered batches are dropped too.
       if (divergedAt !== undefined && (state.position ?? divergedAt) < divergedAt) {
         // Only undelivered records were truncated. Resume at the position, so that none before the
-        // cut is skipped.
+        // cut is skipped. If the position's own epoch is the lost one, it would be refused again.
+        if (state.consumedEpoch === state.fetchedEpoch && state.position === state.fetchOffset)
+          state.consumedEpoch = NONE;
         this.#invalidate(state);
-      } else if (autoOffsetReset === "none") this.#fail(state, refusal);
-      else {
+      } else if (autoOffsetReset === "none") {
+        state.divergedAt = divergedAt;
+        this.#fail(state, refusal);
+      } else {
         this.#invalidate(state);
         // After a truncation, the records from the divergence on are new (KIP-320).
         if (divergedAt !== undefined) state.truncateTo(divergedAt);

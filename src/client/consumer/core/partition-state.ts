@@ -103,6 +103,8 @@ export class PartitionState {
   retryAtMs = 0;
   /** A failed partition delivers nothing until the next seek. */
   failed = false;
+  /** If it has failed because its log was truncated: the first offset that may have another record now. */
+  divergedAt: Offset | undefined;
   /** -1 if not known yet. */
   highWatermark: Offset = -1;
   lastStableOffset: Offset = -1;
@@ -117,6 +119,7 @@ export class PartitionState {
   startAt(start: StartOffset): void {
     this.seeks++;
     this.#truncated = undefined;
+    this.divergedAt = undefined;
     this.consumedEpoch = NONE;
     this.fetchedEpoch = NONE;
     if (typeof start === "number") {

@@ -2,19 +2,21 @@
  * Orders the input of a step that gets records from before and after the same `keyBy`. Those from
  * before it arrive first, so they wait in a store until the step's stage has reached their position.
  */
+
 import { type Batch, compareEvents, type Event } from "../../core/batch.ts";
 import { HeldLane } from "../../core/held/held-input.ts";
 import { LaggingTable } from "../../core/held/lagging-table.ts";
 import type { Rows, Steps } from "../../core/operator.ts";
 import type { Taken } from "../../core/time/input-merge.ts";
 import type { BatchResult, InputRecord, ProcessorOptions } from "../../plan.ts";
-import { recordName, recordOf, timedRecord, warnProcess } from "../failures.ts";
+import { recordName, recordOf, timedRecord, unreadableState, warnProcess } from "../failures.ts";
 import { isStateful, type StatefulStep, type Step, stepTitle } from "../graph.ts";
 import type { Naming } from "../naming.ts";
 import type { TaskInputs } from "../task-inputs.ts";
 import type { Timing } from "../timing.ts";
 import { COPIES, type Copy, ValueForms } from "./held-format.ts";
 import { type Arrived, HeldQueues, type QueuedEvent } from "./held-queues.ts";
+import { hostOf } from "./holders.ts";
 
 export interface HeldParts {
   readonly steps: readonly Step[];
@@ -104,7 +106,7 @@ export class HeldEvents {
       if (table) yield* table.hold([...held]);
       const all = events.filter((event) => !held.has(event));
       for (const [at, { input, positionMs, queued }] of own.entries()) {
-        const { copies, id, isTimed, record, timestamp } = queued;
+        const { copies, id, record } = queued;
         this.#released.add(record);
         for (const copy of copies) this.#copies.add(copyName(record, copy));
         try {
@@ -114,7 +116,7 @@ export class HeldEvents {
           event.replaced = replaced[at];
           all.push(event);
         } catch (error) {
-          batch.fail({ id, input, isTimed, record, timestamp }, error);
+          throw unreadableState(hostOf(step)!, "held record of the key", id ?? "", error);
         }
       }
       passing.push(own.length === 0 ? all : all.sort((one, other) => one.input - other.input));

@@ -1,4 +1,5 @@
 /** How far a local copy of a topic has got, and whether it can continue from there. */
+import type { TopicSettings } from "./topic-settings.ts";
 
 export interface Position {
   /** The copy holds the effect of every committed record before this offset. */
@@ -10,6 +11,7 @@ export interface Position {
 export interface Checkpoint {
   readonly topicId: string;
   readonly rewindEpoch?: number | undefined;
+  readonly deletedOffsets?: number | undefined;
   readonly positions: Readonly<Record<number, Position>>;
 }
 
@@ -19,6 +21,15 @@ export interface CopiedTopic {
   readonly rewindEpoch?: number | undefined;
   /** The topic's `delete.retention.ms`. */
   readonly deleteRetentionMs: number;
+  /** For a global table, the sum of the log starts. It rises when an operator deletes records. */
+  readonly deletedOffsets?: number | undefined;
+}
+
+export function copiedTopic(
+  { id, name, rewindEpoch }: Omit<CopiedTopic, "deleteRetentionMs">,
+  settings: TopicSettings,
+): CopiedTopic {
+  return { name, id, rewindEpoch, deleteRetentionMs: Number(settings.get("delete.retention.ms")) };
 }
 
 export interface LogEnd {
@@ -39,13 +50,14 @@ export function wasRewound(
 
 /** Returns why the copy must be discarded, or undefined if reading on makes it right. */
 export function whyUnusable(
-  { positions, rewindEpoch, topicId }: Checkpoint,
+  { deletedOffsets = 0, positions, rewindEpoch, topicId }: Checkpoint,
   topic: CopiedTopic,
   ends: readonly LogEnd[],
   wallMs: number,
 ): string | undefined {
   if (topicId !== topic.id) return "its topic was deleted and recreated";
   if (wasRewound({ rewindEpoch }, topic)) return "its topic was rewound after a failover";
+  if ((topic.deletedOffsets ?? 0) > deletedOffsets) return "records of its topic were deleted";
   for (const { offset, partition, recordsEnd = offset } of ends) {
     const position = positions[partition];
     if (position === undefined) continue;

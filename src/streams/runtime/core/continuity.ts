@@ -93,6 +93,13 @@ export function lastCommitOf(history: History, input: Input): LastCommit | undef
   return isSame ? last : undefined;
 }
 
+/** Whether the application has committed offsets in a deleted topic of this name. */
+export function wasRecreated(history: History, topic: string): boolean {
+  return history.entries.inputs.some(
+    (input) => input.topic === topic && lastCommitOf(history, input) === undefined,
+  );
+}
+
 /**
  * Whether a failover lost the input's last commits: a mirror gets offsets later than the ledger. An
  * operator's rewind differs in that it removes the notes, keeps those of a later offset, or removes

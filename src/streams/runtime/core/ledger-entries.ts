@@ -7,6 +7,8 @@
  * | `topic NAME` | An `OwnedTopic`, or null once it was dropped |
  * | `input TOPIC PARTITION` | The input's `LastCommit` |
  * | `gap NAME TOPIC PARTITION` | The offset from which the input was processed without the internal topic NAME, or null |
+ * | `accepted NAME TOPIC PARTITION` | The `AcceptedGap` of that gap, or null |
+ * | `loss ID PARTITION` | The `lossEpoch` up to which an operator has accepted the losses of an internal topic |
  * | `intermediate` | The names of other topics that the application both writes and reads |
  * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
  * | `reset` | Whether a reset has begun |
@@ -25,6 +27,16 @@ interface Entry {
 export interface OwnedTopic extends Entry, PendingRules {
   /** For the changelog of a join of tables, which join that is. */
   readonly definition?: string | undefined;
+  /** For a changelog, the sources whose records it accumulates. 0.6.0 did not record them. */
+  readonly fedBy?: readonly string[] | undefined;
+}
+
+/** The input that a store may lack. It lasts until a task with the store has that input again. */
+export interface AcceptedGap {
+  /** Absent for a new store, which starts wherever it first gets the task. */
+  readonly start?: number;
+  /** Exclusive. Absent if the version without the store was still running. */
+  readonly end?: number | undefined;
 }
 
 export interface LastCommit extends Entry {
@@ -51,6 +63,14 @@ export const ledgerRows = {
     inputKey(input, gapPrefix(name)),
     start,
   ],
+  accepted: (name: string, input: Input, gap: AcceptedGap | null): LedgerRow => [
+    acceptedKey(name, input),
+    gap,
+  ],
+  loss: (topicId: string, partition: number, epoch: number): LedgerRow => [
+    lossKey(topicId, partition),
+    epoch,
+  ],
   intermediate: (names: readonly string[]): LedgerRow => ["intermediate", names],
   discarded: (topicId: string): LedgerRow => [`discarded ${topicId}`, true],
   reset: (hasBegun: boolean): LedgerRow => ["reset", hasBegun],
@@ -62,6 +82,14 @@ function inputKey({ partition, topic }: Input, prefix = INPUT): string {
 
 function gapPrefix(name: string): string {
   return `gap ${name} `;
+}
+
+function acceptedKey(name: string, input: Input): string {
+  return inputKey(input, `accepted ${name} `);
+}
+
+function lossKey(topicId: string, partition: number): string {
+  return `loss ${topicId} ${partition}`;
 }
 
 export class LedgerEntries {
@@ -113,6 +141,14 @@ export class LedgerEntries {
 
   gapStart(name: string, input: Input): number | undefined {
     return this.#values.get(inputKey(input, gapPrefix(name))) as number | undefined;
+  }
+
+  acceptedGap(name: string, input: Input): AcceptedGap | undefined {
+    return this.#values.get(acceptedKey(name, input)) as AcceptedGap | undefined;
+  }
+
+  acceptedLossEpoch(topicId: string, partition: number): number {
+    return (this.#values.get(lossKey(topicId, partition)) ?? 0) as number;
   }
 
   topic(name: string): OwnedTopic | undefined {

@@ -3,6 +3,7 @@
  * `shop`, to `shop-eu`, or to neither.
  */
 import { invalidArgument } from "../../../client/arguments.ts";
+import { keptTopicOf } from "../../core/kept-records.ts";
 import { decodeStoreNotes, hasNotes } from "./commit-notes.ts";
 import type { Committed } from "./continuity.ts";
 import { LEDGER_SUFFIX } from "./ledger-entries.ts";
@@ -46,7 +47,10 @@ export function planReset(facts: ResetFacts): { owned: string[]; unclaimed: stri
   }
   const candidates = topics.filter(looksInternal).sort();
   return {
-    owned: candidates.filter((name) => claimed.has(name)),
+    owned: [
+      ...candidates.filter((name) => claimed.has(name)),
+      ...topics.filter((name) => name === keptTopicOf(applicationId)),
+    ],
     // Only a ledger has all of the application's topics.
     unclaimed:
       recorded.length > 0 ? [] : candidates.filter((name) => !claimed.has(name) && !isOthers(name)),

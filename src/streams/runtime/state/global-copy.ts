@@ -1,14 +1,36 @@
 /** Keeps a copy of all partitions of a topic up to date. */
+import type { TopicDescription } from "../../../client/admin/types.ts";
 import { ChangeSignal } from "../../../client/change-signal.ts";
 import { closedError } from "../../../client/errors.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { CHECK_INTERVAL_MS, type Clients, RETRY_MS } from "../clients.ts";
-import { type CopiedTopic, wasRewound } from "../core/checkpoint.ts";
+import { type CopiedTopic, copiedTopic, wasRewound } from "../core/checkpoint.ts";
+import { checkKeepsRows, erasureLimitMs } from "../core/topic-settings.ts";
 import { together } from "../signals.ts";
 import { LocalStore } from "./local-store.ts";
 import { Restorer } from "./restorer.ts";
 import type { StateDirectory } from "./state-directory.ts";
 import { MemoryCopy, type TopicCopy } from "./topic-copy.ts";
+
+/** Rejects with INVALID_CONFIG if the topic forgets rows. It also renews the topic's limit for erasure. */
+export async function inspectGlobalTopic(
+  clients: Clients,
+  found: TopicDescription,
+  signal: AbortSignal,
+): Promise<CopiedTopic> {
+  const { name, partitions } = found;
+  const [settings, starts] = await Promise.all([
+    clients.settingsOf(name, signal),
+    clients.admin.listOffsets(
+      partitions.map(({ partition }) => ({ topic: name, partition, offset: "beginning" as const })),
+      { signal },
+    ),
+  ]);
+  const deletedOffsets = starts.reduce((sum, { offset }) => sum + offset, 0);
+  clients.erasureLimitsMs.set(name, erasureLimitMs(settings));
+  checkKeepsRows(name, settings, deletedOffsets > 0);
+  return { ...copiedTopic(found, settings), deletedOffsets };
+}
 
 export class GlobalCopy {
   readonly restorer: Restorer;
@@ -32,7 +54,7 @@ export class GlobalCopy {
     this.#copy =
       directory === undefined
         ? new MemoryCopy()
-        : new LocalStore(directory, `${topic}-all`, () => clients.feed.change.notify());
+        : new LocalStore(directory, `${topic}-all`, () => clients.feed.change.notify(), topic);
     this.restorer = new Restorer(clients, this.#copy);
   }
 
@@ -93,7 +115,7 @@ export class GlobalCopy {
     const found = await clients.describe(this.#topic, signal);
     const partitions = found.partitions.map(({ partition }) => partition);
     const [topic, ends] = await Promise.all([
-      clients.settingsOf(found, signal),
+      inspectGlobalTopic(clients, found, signal),
       clients.highWatermarks(this.#topic, partitions, signal),
     ]);
     await this.restorer.restore(topic, ends, signal);
@@ -132,6 +154,14 @@ export class GlobalCopy {
         throw new OttlaError("OFFSET_OUT_OF_RANGE", `${topic.name} was rewound`);
       this.restorer.noteContact(topic);
       if (found.partitions.length > count) return found.partitions.length;
+      const now = await inspectGlobalTopic(this.#clients, found, signal).catch(
+        (thrown: unknown) => {
+          if (toOttlaError(thrown).code === "INVALID_CONFIG") throw thrown;
+          return topic;
+        },
+      );
+      if (now.deletedOffsets! > topic.deletedOffsets!)
+        throw new OttlaError("OFFSET_OUT_OF_RANGE", `records of ${topic.name} were deleted`);
     }
   }
 }

@@ -27,10 +27,13 @@ export class LocalStore implements TopicCopy {
   failure: Error | undefined;
   readonly #directory: StateDirectory;
   readonly #name: string;
+  readonly #topic: string | undefined;
   readonly #onFailure: () => void;
   #store: KeyValueStore | undefined;
 
-  constructor(directory: StateDirectory, name: string, onFailure: () => void) {
+  /** The store keeps the limit for erasure of `topic`. */
+  constructor(directory: StateDirectory, name: string, onFailure: () => void, topic?: string) {
+    this.#topic = topic;
     this.#directory = directory;
     this.#name = name;
     this.#onFailure = onFailure;
@@ -38,7 +41,9 @@ export class LocalStore implements TopicCopy {
 
   async open(): Promise<void> {
     if (this.#store !== undefined) return;
-    this.#store = await this.#directory.open(this.#name).catch((thrown) => this.#fail(thrown));
+    this.#store = await this.#directory
+      .open(this.#name, this.#topic)
+      .catch((thrown) => this.#fail(thrown));
     await this.#use(async (store) => {
       if (store.hasLostWrites === true) throw this.#damaged("has lost writes");
       const stored = await store.get(CHECKPOINT_KEY);

@@ -4,8 +4,14 @@ import { abortable } from "../../../client/abort.ts";
 import type { GroupFeed } from "../../../client/consumer/partition-feed.ts";
 import type { Subtopology } from "../../plan.ts";
 import { hasNotes } from "../core/commit-notes.ts";
-import { type Committed, discontinuity, lastCommitOf, storeNotesOf } from "../core/continuity.ts";
-import { type TaskInput, taskInput } from "../core/starts.ts";
+import {
+  type Committed,
+  discontinuity,
+  lastCommitOf,
+  storeNotesOf,
+  wasRecreated,
+} from "../core/continuity.ts";
+import { afterTruncation, type TaskInput, taskInput } from "../core/starts.ts";
 import type { StateParts, TaskState } from "./task-state.ts";
 
 type Parts = StateParts & { readonly feed: GroupFeed };
@@ -29,14 +35,26 @@ export async function restoreTask(
   const partitions = subtopology.sources.map(({ topic }) => ({ topic, partition }));
   const fetched = await abortable(feed.group.offsets.committed(partitions), signal);
   // A decoded message inherits its zeros, so a later spread would lose them.
-  const committed = fetched.map(({ createdMs, isMovedBack, metadata, offset, topic }) =>
-    taskInput(
-      { topic, partition, offset, metadata, isMovedBack: isMovedBack === true },
-      !topics.isInternal(topic) && topics.known.isAdded({ topic, partition }, createdMs ?? 0),
-    ),
-  );
+  const committed = fetched.map((each) => {
+    const { createdMs, isMovedBack, leaderEpoch, metadata, offset, topic } = each;
+    const commit = {
+      topic,
+      partition,
+      offset,
+      leaderEpoch,
+      metadata,
+      isMovedBack: isMovedBack === true,
+    };
+    const isAdded =
+      topics.known.isAdded(commit, createdMs ?? 0) || wasRecreated(topics.history, topic);
+    return taskInput(
+      afterTruncation(commit, feed.driver.core.state(topic, partition)?.divergedAt),
+      isAdded && !topics.isInternal(topic),
+    );
+  });
   await abortable(topics.refresh(committed), signal);
   const inputs = topics.checkTask(subtopology, committed);
+  await abortable(topics.checkLosses(), signal);
   await topics.kept.checkDropped(inputs, undefined, signal);
   for (const [at, input] of inputs.entries()) {
     if (input.offset < 0 && subtopology.sources[at]?.isRepartition)

@@ -129,7 +129,7 @@ export class Restorer {
   ): Promise<void> {
     const clients = this.#clients;
     const copy = this.#copy;
-    const { id: topicId, name, rewindEpoch } = topic;
+    const { deletedOffsets, id: topicId, name, rewindEpoch } = topic;
     const { partition } = state;
     let { offset, wallMs } = copy.checkpoint?.positions[partition] ?? {
       offset: 0,
@@ -156,7 +156,7 @@ export class Restorer {
       if (offset === end || !hasUntaken(state)) wallMs = clients.wallMs();
       const rows = records.filter((record) => record.offset < end);
       const positions = { ...copy.checkpoint?.positions, [partition]: { offset, wallMs } };
-      const write = copy.write(rows, { topicId, rewindEpoch, positions });
+      const write = copy.write(rows, { topicId, rewindEpoch, deletedOffsets, positions });
       this.#writes.add(write);
       await write.finally(() => this.#writes.delete(write));
       this.#written.notify();

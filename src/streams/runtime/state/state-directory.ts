@@ -3,7 +3,7 @@
  *
  *   instance-id      names the group member and its transactional producer
  *   stores/<name>/   one LevelDB
- *   trash/           stores that are being deleted
+ *   trash/           stores that are being deleted, and the copy that is to replace one
  */
 
 import { basename, dirname, posix, resolve } from "node:path";
@@ -16,6 +16,8 @@ import { uuidFrom } from "../../../core/model/ids.ts";
 import type { FileLock, Files } from "../../../ports/files.ts";
 import type { KeyValueStore, KeyValueStores } from "../../../ports/key-value-store.ts";
 import type { Clients } from "../clients.ts";
+import { LocalErasure } from "./local-erasure.ts";
+import { RewritableStore } from "./rewritable-store.ts";
 
 /** A store is kept this long after its task has left, as with Kafka's `state.cleanup.delay.ms`. */
 const CLEANUP_DELAY_MS = 600_000;
@@ -34,6 +36,7 @@ export class StateDirectory {
   /** The stores on disk, and when each was closed. Infinity while it is open. */
   readonly #closedMs = new Map<string, number>();
   readonly #removals = new Map<string, Promise<void>>();
+  readonly #erasure: LocalErasure;
   #lock: FileLock | undefined;
 
   constructor(clients: Clients, stateDir: string, name: string) {
@@ -47,6 +50,11 @@ export class StateDirectory {
       // Mapped tables would also make the process's resident memory grow with its state.
       stores: unmappedLevelStores((reason) => clients.warn({ reason }, "LevelDB maps its tables")),
     };
+    this.#erasure = new LocalErasure(clients, {
+      isOpen: (name) => this.#closedMs.get(name) === Infinity,
+      sizeBytes: (name) => this.#disk.files.sizeBytes(`${this.#path}/stores/${name}`),
+      reopen: (name) => this.#open(name),
+    });
   }
 
   async checkExists(): Promise<void> {
@@ -75,6 +83,7 @@ export class StateDirectory {
 
   async unlock(): Promise<void> {
     await Promise.allSettled(this.#removals.values());
+    await this.#erasure.close();
     await this.#lock?.release();
   }
 
@@ -93,12 +102,13 @@ export class StateDirectory {
     return [...this.#closedMs.keys()];
   }
 
-  async open(name: string): Promise<KeyValueStore> {
+  /** The store keeps the limit for erasure of `topic`. */
+  async open(name: string, topic?: string): Promise<KeyValueStore> {
     this.#closedMs.set(name, Number.POSITIVE_INFINITY);
     await this.#removals.get(name);
-    const path = `${this.#path}/stores/${name}`;
-    if (this.#disk.mayIgnoreCase) await this.#makeOwnDirectory(path);
-    return await this.#disk.stores.open(path);
+    const store = await this.#open(name);
+    if (topic !== undefined) this.#erasure.watch(name, store, topic);
+    return store;
   }
 
   onClosed(name: string): void {
@@ -107,15 +117,41 @@ export class StateDirectory {
 
   remove(name: string): Promise<void> {
     this.#closedMs.delete(name);
+    this.#erasure.forget(name);
     const removal = this.#remove(name).finally(() => this.#removals.delete(name));
     this.#removals.set(name, removal);
     return removal;
   }
 
+  /** An unused store gets no tombstones, so a limit for erasure shortens its stay. */
   async removeUnused(): Promise<void> {
+    const delayMs = Math.min(CLEANUP_DELAY_MS, this.#erasure.shortestPeriodMs);
     for (const [name, closedMs] of this.#closedMs) {
-      if (this.#clients.nowMs() - closedMs >= CLEANUP_DELAY_MS) await this.remove(name);
+      if (this.#clients.nowMs() - closedMs >= delayMs) await this.remove(name);
     }
+  }
+
+  async #open(name: string): Promise<RewritableStore> {
+    const { files, mayIgnoreCase, stores } = this.#disk;
+    const [path, trash] = [`${this.#path}/stores/${name}`, `${this.#path}/trash`];
+    // No store's name has a "+".
+    const [copy, old] = [`${trash}/${name}+copy`, `${trash}/${name}+old`];
+    const removeSpare = (): Promise<void> => files.remove(copy).then(() => files.remove(old));
+    if (mayIgnoreCase) await this.#makeOwnDirectory(path);
+    return new RewritableStore(await stores.open(path), {
+      async create() {
+        await files.makeDirectory(trash);
+        await removeSpare();
+        return await stores.open(copy);
+      },
+      // After a crash between the two, the store is restored from its topic.
+      async replace() {
+        await files.rename(path, old);
+        await files.rename(copy, path);
+        return await stores.open(path);
+      },
+      removeSpare,
+    });
   }
 
   /** On Windows and macOS, `counts` would otherwise open the rows of `Counts`. */

@@ -45,7 +45,12 @@ export class TaskState implements StateReader {
     this.#parts = parts;
     this.#partition = partition;
     for (const { changelogTopic, name } of stores) {
-      const local = new LocalStore(parts.directory, localName(name, partition), onFailure);
+      const local = new LocalStore(
+        parts.directory,
+        localName(name, partition),
+        onFailure,
+        changelogTopic,
+      );
       const restorer = new Restorer(parts.clients, local);
       this.#stores.set(name, { name, changelogTopic, local, restorer, sent: [], end: 0 });
     }

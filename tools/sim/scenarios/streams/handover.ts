@@ -144,7 +144,7 @@ const olderOwner = streamsScenario(
     for (const key of KEYS) await stage.send("in", key, 1);
     await stage.until(() => tasksOf(second), 2);
     await stage.outputIs(1, 1);
-    assert.deepEqual([await second.get("a", "added"), await second.get("d", "added")], [1, 1]);
+    await stage.until(() => Promise.all(KEYS.map((key) => second.get(key, "added"))), [1, 1]);
   },
 );
 

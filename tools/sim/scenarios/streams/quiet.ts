@@ -1,6 +1,6 @@
 /** Inputs without records: beside busy partitions, at night, and after another application. */
 import assert from "node:assert/strict";
-import { type Stream, Topology } from "../../../../src/streams/index.ts";
+import { acceptGaps, type Stream, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
 import { numbers, type Running, type Stage, SUM, streamsScenario } from "./stage.ts";
 import { create, write } from "./time.ts";
@@ -329,6 +329,7 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
       await run(true, [100]);
       await write(stage, "payments", 0, [105]);
       await run(false, [500, 900]);
+      await acceptGaps({ ...stage.options, applicationId: "app" });
       const { app } = stage.start("one", version(true));
       await stage.outputIs(105);
       // The window that the earlier version closed stays closed.

@@ -1,16 +1,36 @@
 /** The known ways in which stream processors restore wrong state, or never finish restoring. */
 import assert from "node:assert/strict";
-import { globalTable, resetApplication, Topology } from "../../../../src/streams/index.ts";
+import { codecs, globalTable, resetApplication, Topology } from "../../../../src/streams/index.ts";
 import { RETRY_MS } from "../../../../src/streams/runtime/clients.ts";
 import type { Scenario } from "../scenario.ts";
-import { CHANGELOG, numbers, type Running, type Stage, streamsScenario } from "./stage.ts";
+import { CHANGELOG, numbers, type Running, type Stage, SUM, streamsScenario } from "./stage.ts";
 
+const MAX_LAG = "max.compaction.lag.ms";
+const COMPACT = { "cleanup.policy": "compact" };
 const BRIEF_TOMBSTONES = {
-  "cleanup.policy": "compact",
+  ...COMPACT,
   "delete.retention.ms": 1_000,
   "segment.ms": 500,
   "min.cleanable.dirty.ratio": 0,
 };
+
+function configure(
+  stage: Stage,
+  name: string,
+  configs: Record<string, string | number>,
+): Promise<void> {
+  const changes = Object.entries(configs).map(([key, value]) => ({
+    key,
+    operation: "set" as const,
+    value,
+  }));
+  return stage.admin.alterConfigs([{ type: "topic", name, changes }], { confirm: true });
+}
+
+async function maxLagOf({ admin }: Stage, name: string): Promise<number> {
+  const [config] = await admin.describeConfigs([{ type: "topic", name }]);
+  return Number(config?.entries.find(({ key }) => key === MAX_LAG)?.value);
+}
 
 /** Starts the machine `one`, and waits until the sum of `a` is 1. */
 export async function begin(stage: Stage, partitions = 1): Promise<Running> {
@@ -30,6 +50,7 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       await (await stage.leaveOpen(CHANGELOG))();
       assert.equal(await stage.start("two").get("a"), 1);
       await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
+      await configure(stage, "in", { "retention.ms": -1 });
       assert.equal(await globalTable(numbers("in"), stage.options).get("a"), undefined);
     },
   ),
@@ -253,16 +274,145 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
         globalTable(numbers("in"), stage.options).ready(),
         /topic in does not exist/,
       );
-      await stage.create(1, "in");
+      await stage.admin.createTopics([{ name: "in", partitions: 1, configs: COMPACT }]);
       const table = globalTable(numbers("in"), stage.options);
       await table.ready();
       await stage.admin.createPartitions({ topic: "in", partitions: 2 });
       await stage.producer.send({ topic: "in", partition: 1, key: "a", value: "1" });
       await stage.until(() => table.get("a"), 1);
       await stage.admin.deleteTopics(["in"]);
-      await stage.create(2, "in");
+      await stage.admin.createTopics([{ name: "in", partitions: 2, configs: COMPACT }]);
       await stage.send("in", "b", 2);
       await stage.until(() => Promise.all([table.get("a"), table.get("b")]), [undefined, 2]);
+    },
+  ),
+
+  streamsScenario(
+    "forgetful-global-table",
+    "a global table refuses retention, and drops the records that were deleted on purpose",
+    async (stage) => {
+      const open = () => globalTable(numbers("in"), stage.options);
+      await stage.create(1, "in", "orders");
+      await stage.send("in", "a", 1);
+      const fix =
+        /in forgets rows.*"ottla topic alter in --config cleanup.policy=compact --confirm"/;
+      await assert.rejects(open().ready(), fix);
+      const topology = new Topology();
+      topology
+        .stream(numbers("orders"))
+        .join(topology.globalTable(numbers("in")), Math.max)
+        .to(numbers("out"));
+      await stage.stops(stage.start("one", topology), fix);
+      assert.deepEqual(await stage.admin.listGroups(), []);
+
+      await configure(stage, "in", { "cleanup.policy": "compact,delete", "retention.ms": -1 });
+      const table = open();
+      assert.equal(await table.get("a"), 1);
+      await stage.send("in", "b", 2);
+      await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
+      await stage.until(() => Promise.all([table.get("a"), table.get("b")]), [undefined, 2]);
+      await configure(stage, "in", { "retention.bytes": 1e9 });
+      await stage.until(() => table.status().ready, false);
+      await assert.rejects(
+        table.get("b"),
+        /retention.bytes=1000000000; its oldest records are gone/,
+      );
+      await configure(stage, "in", COMPACT);
+      await assert.rejects(open().ready(), /has forgotten rows.*compact,delete.*retention.ms=-1/);
+    },
+  ),
+
+  streamsScenario(
+    "unreadable-state",
+    "a deployment that cannot read the state takes no task, and makes no dead letter",
+    async (stage) => {
+      let oldUpTo = 1;
+      const value = codecs.of<number>(String, (bytes) => {
+        assert(Number(bytes) > oldUpTo, "an old form");
+        return Number(bytes);
+      });
+      const topology = new Topology();
+      topology.stream(numbers("in")).aggregate("sums", { ...SUM, value });
+      const one = await begin(stage);
+      await stage.create(1, "dead");
+      const deploy = () => stage.start("two", topology, { deadLetter: { topic: "dead" } });
+      const unreadable = /store "sums" cannot read the state of the key "a": an old form/;
+      await stage.stops(deploy(), unreadable);
+      assert.equal((await stage.admin.describeGroups(["app"]))[0]?.members.length, 1);
+      // The old row is overwritten, but still in the changelog.
+      await stage.send("in", "a", 1);
+      await stage.outputIs(1, 2);
+      const two = deploy();
+      await stage.until(() => two.error ?? two.app.status().state, "running");
+      await one.app.close();
+      await stage.until(() => two.get("a"), 2);
+      // This stands for a row that the sample has missed.
+      oldUpTo = 2;
+      await stage.send("in", "a", 1);
+      await stage.stops(two, unreadable);
+      assert.equal(two.app.status().records.deadLetters, 0);
+    },
+  ),
+
+  streamsScenario(
+    "erasure-limits",
+    "each changelog gets the smallest limit for erasure of the inputs that reach it",
+    async (stage) => {
+      await stage.create(1, "in");
+      await stage.admin.createTopics([
+        { name: "rates", partitions: 1, configs: { ...COMPACT, [MAX_LAG]: 60_000 } },
+        { name: "names", partitions: 1, configs: COMPACT },
+      ]);
+      const { key, value } = numbers("in");
+      const topology = new Topology();
+      const input = topology.stream(numbers("in"));
+      input.count("n");
+      input
+        .join(topology.table(numbers("rates")), Math.max)
+        .join(topology.globalTable(numbers("names")), Math.max)
+        .keyBy("all", () => "a", { key, value })
+        .aggregate("sums", SUM);
+      const one = stage.start("one", topology);
+      await stage.until(() => one.error ?? one.app.status().state, "running");
+      const limits = () =>
+        Promise.all(["n", "rates", "sums"].map((name) => maxLagOf(stage, `app-${name}-changelog`)));
+      assert.deepEqual(await limits(), [2 ** 63, 60_000, 60_000]);
+      await configure(stage, "names", { [MAX_LAG]: 5_000 });
+      await stage.until(limits, [2 ** 63, 60_000, 5_000]);
+      await one.app.close();
+      await configure(stage, "rates", { [MAX_LAG]: 9_000 });
+      stage.start("one", topology);
+      await stage.until(limits, [2 ** 63, 9_000, 5_000], 5_000);
+    },
+  ),
+
+  streamsScenario(
+    "rewritten-store",
+    "a local store loses no row while it is rewritten, also if the copy fails",
+    async (stage) => {
+      await stage.admin.createTopics([
+        { name: "in", partitions: 1, configs: { ...COMPACT, [MAX_LAG]: 500 } },
+      ]);
+      const topology = new Topology();
+      topology.table(numbers("in"));
+      const warnings: string[] = [];
+      const warn = (_: unknown, text: unknown): void => void warnings.push(String(text));
+      const one = stage.start("one", topology, {
+        logger: { debug() {}, info() {}, error: warn, warn },
+      });
+      const keys = Array.from({ length: 400 }, (_, at) => String(1_000 - at));
+      for (const key of keys) {
+        if (key === "800") one.node.disk.arm("write-error", { path: "+copy" });
+        await stage.send("in", key, 1);
+        await stage.sleep(20);
+      }
+      const rows = () => Promise.all(keys.map((key) => one.get(key, "in")));
+      await stage.until(
+        rows,
+        keys.map(() => 1),
+      );
+      assert.equal(one.app.status().records.restored, 0);
+      assert.match(warnings.join(), /cannot erase old values from the local store in-0/);
     },
   ),
 ];

@@ -1,6 +1,6 @@
 /** Deployments that are rolled back, and then forward again. */
 import assert from "node:assert/strict";
-import { type Stream, Topology } from "../../../../src/streams/index.ts";
+import { acceptGaps, type Stream, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
 import { collecting, REPARTITION, setOffset } from "./continuity.ts";
 import { CHANGELOG, numbers, type Stage, SUM, streamsScenario } from "./stage.ts";
@@ -37,10 +37,17 @@ async function deploy(
   return warnings.join("\n");
 }
 
+const GAP = /missed offsets.*"ottla streams recover app --accept-gaps --execute"/;
+
+async function accept(stage: Stage, dryRun = false): Promise<string[]> {
+  const { missed } = await acceptGaps({ ...stage.options, applicationId: "app", dryRun });
+  return missed.map((each) => Object.values(each).join(" ")).sort();
+}
+
 export const ROLLBACK_SCENARIOS: readonly Scenario[] = [
   streamsScenario(
     "rollback",
-    "each kind of store is kept, and reports the records that it has missed",
+    "each kind of store is kept, and continues after a gap only once that is accepted",
     async (stage) => {
       await stage.create(1, "in", "more", "rates");
       const counted: Addition = (input) => input.count("n");
@@ -61,12 +68,13 @@ export const ROLLBACK_SCENARIOS: readonly Scenario[] = [
         version(counted, (input) => input.count("other")),
         8,
       );
-      const missed = (await deploy(stage, next, 16, 18)).match(/"\w+" missed .* of \S+/g);
-      assert.deepEqual(
-        missed?.sort(),
-        ["pairs", "sums", "windows"].map((name) => `"${name}" missed offsets 2 to 3 of in-0`),
-      );
-      assert.doesNotMatch(await deploy(stage, next, 32, 50), /missed/);
+      const missed = ["pairs", "sums", "windows"].map((name) => `${name} in 0 2 4`);
+      assert.deepEqual(await accept(stage, true), missed);
+      await stage.stops(stage.start("one", next, collecting([])), GAP);
+      assert.deepEqual(await accept(stage), missed);
+      assert.deepEqual(await accept(stage), []);
+      await deploy(stage, next, 16, 18);
+      await deploy(stage, next, 32, 50);
       const one = stage.start("one", next, collecting([]));
       assert.deepEqual([await one.get("a", "n"), await one.get("a", "rates")], [6, 20]);
     },
@@ -99,6 +107,60 @@ export const ROLLBACK_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "later-gap",
+    "an accepted gap neither grows nor covers a later one",
+    async (stage) => {
+      await stage.create(1, "in");
+      await deploy(stage, version(summed), 1, 1);
+      await deploy(stage, version(), 2);
+      await accept(stage);
+      await deploy(stage, version(), 4);
+      await stage.stops(stage.start("one", version(summed)), GAP);
+      assert.deepEqual(await accept(stage), ["sums in 0 1 3"]);
+      await deploy(stage, version(summed), 8, 9);
+      await deploy(stage, version(), 16);
+      await stage.stops(stage.start("one", version(summed)), /missed offsets 4 to 4 of in-0/);
+    },
+  ),
+
+  streamsScenario(
+    "gap-beside-the-old-version",
+    "an added store has no gap, and a gap that is accepted while it grows lasts until its store is back",
+    async (stage) => {
+      await stage.create(1, "in");
+      const old = stage.start("old", version(), collecting([]));
+      await stage.send("in", "a", 1);
+      await stage.outputIs(1);
+      // The deployment enters its store in the ledger, and dies before it gets the task.
+      const first = stage.start("next", version(summed));
+      await stage.until(
+        () => first.app.status().warmUps.length + first.app.status().tasks.length,
+        1,
+      );
+      stage.boot("next");
+      await old.app.close();
+      stage.start("old", version(), collecting([]));
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 2);
+      const rollForward = async (sent: number, sum: number): Promise<void> => {
+        const next = stage.start("next", version(summed));
+        await stage.until(() => next.error ?? next.app.status().tasks[0]?.state, "running");
+        await stage.send("in", "a", sent);
+        await stage.until(() => next.get("a"), sum);
+        await next.app.close();
+        await stage.send("in", "a", -sent);
+        await stage.until(() => stage.output.at(-1), -sent);
+        await stage.stops(stage.start("next", version(summed)), GAP);
+      };
+      await rollForward(4, 4);
+      assert.deepEqual(await accept(stage), ["sums in 0 3 4"]);
+      await stage.send("in", "a", 8);
+      await stage.until(() => stage.output.at(-1), 8);
+      await rollForward(16, 20);
+    },
+  ),
+
+  streamsScenario(
     "deleted-kept-topics",
     "a kept store that was deleted returns as an added one",
     async (stage) => {
@@ -107,8 +169,7 @@ export const ROLLBACK_SCENARIOS: readonly Scenario[] = [
       await deploy(stage, version(), 2);
       await stage.admin.deleteTopics([CHANGELOG, REPARTITION]);
       const warnings = await deploy(stage, version(rekeyed), 4, 4);
-      assert.match(warnings, /"sums" starts empty/);
-      assert.doesNotMatch(warnings, /missed/);
+      assert.doesNotMatch(warnings, /sums/);
     },
   ),
 
@@ -123,7 +184,7 @@ export const ROLLBACK_SCENARIOS: readonly Scenario[] = [
       await setOffset(stage, "in", 0);
       await stage.stops(stage.start("one", version(rated, summed)), /before offset 1, but would/);
       await setOffset(stage, "in", 1);
-      assert.doesNotMatch(await deploy(stage, version(rated, summed), 4, 7), /missed/);
+      await deploy(stage, version(rated, summed), 4, 7);
     },
   ),
 

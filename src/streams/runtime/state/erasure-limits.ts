@@ -1,0 +1,80 @@
+/** Gives each changelog the smallest `max.compaction.lag.ms` of the compacted inputs that reach it. */
+import { toOttlaError } from "../../../core/model/errors.ts";
+import type { Lineage } from "../../lineage.ts";
+import type { Clients } from "../clients.ts";
+import { erasureLimitMs, MAX_LAG, type TopicSettings } from "../core/topic-settings.ts";
+
+/** Each refused request is a line in the brokers' audit log. */
+const REFUSED_RETRY_MS = 300_000;
+const MIN_LAG = "min.compaction.lag.ms";
+
+export class ErasureLimits {
+  readonly #clients: Clients;
+  readonly #reachedBy: Lineage["reachedBy"];
+  readonly #inputsMs = new Map<string, number>();
+  /** By what was refused. */
+  readonly #retryAtMs = new Map<string, number>();
+
+  constructor(clients: Clients, { reachedBy }: Lineage) {
+    this.#clients = clients;
+    this.#reachedBy = reachedBy;
+  }
+
+  async readInputs(signal: AbortSignal): Promise<void> {
+    const inputs = [...new Set([...this.#reachedBy.values()].flat())];
+    const read = (topic: string): Promise<void> =>
+      this.#unlessRefused(
+        `cannot read ${MAX_LAG} of ${topic}, so its erased values may stay in the application's state; grant DescribeConfigs on that topic`,
+        async () => {
+          this.#inputsMs.set(topic, erasureLimitMs(await this.#clients.settingsOf(topic, signal)));
+        },
+      );
+    await Promise.all(inputs.map(read));
+  }
+
+  /** The settings for a changelog that is about to be created. */
+  configsOf(changelog: string): Record<string, number> {
+    const limitMs = this.#wantedMs(changelog);
+    return limitMs === Infinity ? {} : { [MAX_LAG]: limitMs, [MIN_LAG]: 0 };
+  }
+
+  /** It never raises a limit: an operator may have set it, and the rows of earlier inputs are still there. */
+  async apply(name: string, settings: TopicSettings, signal: AbortSignal): Promise<void> {
+    const [wantedMs, ownMs] = [this.#wantedMs(name), erasureLimitMs(settings)];
+    this.#clients.erasureLimitsMs.set(name, Math.min(wantedMs, ownMs));
+    if (ownMs <= wantedMs) return;
+    const changes = Object.entries(this.configsOf(name)).map(([key, value]) => ({
+      key,
+      operation: "set" as const,
+      value,
+    }));
+    await this.#unlessRefused(
+      `cannot give ${name} the ${MAX_LAG} of its input, so erased values may stay in it; grant AlterConfigs on that topic, or run "ottla topic alter ${name} --config ${MAX_LAG}=${wantedMs} --confirm"`,
+      () =>
+        this.#clients.admin.alterConfigs([{ type: "topic", name, changes }], {
+          confirm: true,
+          signal,
+        }),
+    );
+  }
+
+  #wantedMs(changelog: string): number {
+    const inputs = this.#reachedBy.get(changelog) ?? [];
+    return Math.min(...inputs.map((topic) => this.#inputsMs.get(topic) ?? Infinity));
+  }
+
+  /** No failure stops the application. The next check repeats the call. */
+  async #unlessRefused(warning: string, call: () => Promise<void>): Promise<void> {
+    const clients = this.#clients;
+    if (clients.nowMs() < (this.#retryAtMs.get(warning) ?? -Infinity)) return;
+    try {
+      await call();
+    } catch (thrown) {
+      const { code, retriable } = toOttlaError(thrown);
+      if (code === "ABORTED" || code === "CLOSED") throw thrown;
+      if (retriable) return;
+      this.#retryAtMs.set(warning, clients.nowMs() + REFUSED_RETRY_MS);
+      clients.alertOnce("OTTLA_STREAMS_ERASURE", { code, warning }, `${warning} (${code})`);
+    }
+  }
+}

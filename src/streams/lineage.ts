@@ -10,7 +10,7 @@ export interface Lineage {
   readonly fed: ReadonlyMap<string, readonly string[]>;
   /** For each internal topic whose content depends on event time, the sources that share that time. */
   readonly timelines: ReadonlyMap<string, readonly string[]>;
-  /** For each changelog, the inputs and global tables whose values can reach it. */
+  /** For each internal topic, the inputs and global tables whose values can reach it. */
   readonly reachedBy: ReadonlyMap<string, readonly string[]>;
   /** By the changelog's name. */
   readonly rowChecks: ReadonlyMap<string, RowCheck>;

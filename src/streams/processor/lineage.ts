@@ -81,12 +81,14 @@ function reachingTopics(
       ? steps.filter(({ sink }) => sink && naming.topic(sink) === naming.topic(source))
       : inputs;
   const found = new Map<string, string[]>();
-  for (const step of steps.filter((each) => each.store || timing.holds(each))) {
-    const changelog = naming.changelog({ name: hostOf(step)! });
+  for (const step of steps) {
     const topics = reachable([step], feeders).flatMap(({ global, source }) =>
       source?.isRepartition ? [] : ((source ?? global)?.name ?? []),
     );
-    found.set(changelog, [...new Set([...(found.get(changelog) ?? []), ...topics])]);
+    const add = (name: string) =>
+      found.set(name, [...new Set([...(found.get(name) ?? []), ...topics])]);
+    if (step.store || timing.holds(step)) add(naming.changelog({ name: hostOf(step)! }));
+    if (step.source?.isRepartition) add(naming.topic(step.source));
   }
   return found;
 }

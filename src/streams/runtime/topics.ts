@@ -292,8 +292,10 @@ export class Topics {
       }
       // A broker with older metadata may have answered.
       this.#changelogs.set(name, { ...topic, rewindEpoch: known.rewindEpoch });
-      await this.#erasure.apply(name, settings, signal);
+      await this.#erasure.limitChangelog(name, settings, signal);
     }
+    for (const name of this.#sources.filter((each) => this.#internal.includes(each)))
+      await this.#erasure.limitRepartition(name, signal);
     await this.kept.report(signal);
     return found.filter(({ name }) => this.#internal.includes(name));
   }
@@ -463,9 +465,10 @@ export class Topics {
   }
 
   #newTopic(name: string, partitions: number): NewTopic {
-    const configs = this.#sources.includes(name)
-      ? REPARTITION
-      : { ...CHANGELOG, ...this.#erasure.configsOf(name) };
+    const configs = {
+      ...(this.#sources.includes(name) ? REPARTITION : CHANGELOG),
+      ...this.#erasure.configsOf(name),
+    };
     return { name, partitions, replicationFactor: this.#settings.replicationFactor, configs };
   }
 }

@@ -1,5 +1,5 @@
 /** Mutants of the checks that keep streams state from being lost or counted twice. */
-import type { Mutant } from "./mutant.ts";
+import type { Mutant, TestMutant } from "./mutant.ts";
 
 export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
   {
@@ -297,5 +297,44 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
     replace: "true",
     scenario: "streams-rewritten-store",
     seeds: "cluster",
+  },
+  {
+    name: "streams-keeps-an-unused-store-past-its-limit",
+    file: "src/streams/runtime/state/state-directory.ts",
+    find: ">= delayMs",
+    replace: ">= CLEANUP_DELAY_MS",
+    scenario: "streams-erased-unused-store",
+    seeds: "cluster",
+  },
+];
+
+export const STREAMS_CONTINUITY_TEST_MUTANTS: readonly TestMutant[] = [
+  {
+    name: "streams-commits-no-epoch",
+    file: "src/streams/runtime/task.ts",
+    find: "input.epochOfCommit(offset)",
+    replace: "NONE",
+    test: "test/simulation/unclean-election.test.ts",
+  },
+  {
+    name: "streams-ignores-a-loss",
+    file: "src/streams/runtime/core/losses.ts",
+    find: "lossEpoch > entries.acceptedLossEpoch(topicId, partition)",
+    replace: "false",
+    test: "test/simulation/unclean-election.test.ts",
+  },
+  {
+    name: "streams-skips-into-a-recreated-input",
+    file: "src/streams/runtime/state/restore-task.ts",
+    find: "wasRecreated(topics.history, topic)",
+    replace: "false",
+    test: "test/simulation/streams-starts.test.ts",
+  },
+  {
+    name: "streams-skips-into-an-uncommitted-partition",
+    file: "src/streams/runtime/core/starts.ts",
+    find: "this.#readWithoutStarts.has(topic)",
+    replace: "false",
+    test: "test/simulation/streams-starts.test.ts",
   },
 ];

@@ -1,4 +1,4 @@
-/** Gives each changelog the smallest `max.compaction.lag.ms` of the compacted inputs that reach it. */
+/** Gives each internal topic the smallest `max.compaction.lag.ms` of the compacted inputs that reach it. */
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Lineage } from "../../lineage.ts";
 import type { Clients } from "../clients.ts";
@@ -6,6 +6,7 @@ import { erasureLimitMs, MAX_LAG, type TopicSettings } from "../core/topic-setti
 
 /** Each refused request is a line in the brokers' audit log. */
 const REFUSED_RETRY_MS = 300_000;
+const SEGMENT = "segment.ms";
 const MIN_LAG = "min.compaction.lag.ms";
 
 export class ErasureLimits {
@@ -32,24 +33,43 @@ export class ErasureLimits {
     await Promise.all(inputs.map(read));
   }
 
-  /** The settings for a changelog that is about to be created. */
-  configsOf(changelog: string): Record<string, number> {
-    const limitMs = this.#wantedMs(changelog);
-    return limitMs === Infinity ? {} : { [MAX_LAG]: limitMs, [MIN_LAG]: 0 };
+  /** The settings for an internal topic that is about to be created. */
+  configsOf(name: string): Record<string, number> {
+    const limitMs = this.#wantedMs(name);
+    if (limitMs === Infinity) return {};
+    return name.endsWith("-repartition")
+      ? { [SEGMENT]: limitMs }
+      : { [MAX_LAG]: limitMs, [MIN_LAG]: 0 };
   }
 
   /** It never raises a limit: an operator may have set it, and the rows of earlier inputs are still there. */
-  async apply(name: string, settings: TopicSettings, signal: AbortSignal): Promise<void> {
+  async limitChangelog(name: string, settings: TopicSettings, signal: AbortSignal): Promise<void> {
     const [wantedMs, ownMs] = [this.#wantedMs(name), erasureLimitMs(settings)];
     this.#clients.erasureLimitsMs.set(name, Math.min(wantedMs, ownMs));
-    if (ownMs <= wantedMs) return;
+    if (wantedMs < ownMs) await this.#lower(name, MAX_LAG, signal);
+  }
+
+  /** Processed records are deleted at once, but stay on the brokers' disks until their segment is closed. */
+  async limitRepartition(name: string, signal: AbortSignal): Promise<void> {
+    const wantedMs = this.#wantedMs(name);
+    if (wantedMs === Infinity) return;
+    await this.#unlessRefused(
+      `cannot read ${SEGMENT} of ${name}; grant DescribeConfigs on that topic`,
+      async () => {
+        const settings = await this.#clients.settingsOf(name, signal);
+        if (wantedMs < Number(settings.get(SEGMENT))) await this.#lower(name, SEGMENT, signal);
+      },
+    );
+  }
+
+  #lower(name: string, setting: string, signal: AbortSignal): Promise<void> {
     const changes = Object.entries(this.configsOf(name)).map(([key, value]) => ({
       key,
       operation: "set" as const,
       value,
     }));
-    await this.#unlessRefused(
-      `cannot give ${name} the ${MAX_LAG} of its input, so erased values may stay in it; grant AlterConfigs on that topic, or run "ottla topic alter ${name} --config ${MAX_LAG}=${wantedMs} --confirm"`,
+    return this.#unlessRefused(
+      `cannot give ${name} the limit for erasure of its input, so erased values may stay in it; grant AlterConfigs on that topic, or run "ottla topic alter ${name} --config ${setting}=${this.#wantedMs(name)} --confirm"`,
       () =>
         this.#clients.admin.alterConfigs([{ type: "topic", name, changes }], {
           confirm: true,
@@ -58,8 +78,8 @@ export class ErasureLimits {
     );
   }
 
-  #wantedMs(changelog: string): number {
-    const inputs = this.#reachedBy.get(changelog) ?? [];
+  #wantedMs(name: string): number {
+    const inputs = this.#reachedBy.get(name) ?? [];
     return Math.min(...inputs.map((topic) => this.#inputsMs.get(topic) ?? Infinity));
   }
 

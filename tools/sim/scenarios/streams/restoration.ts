@@ -3,7 +3,15 @@ import assert from "node:assert/strict";
 import { codecs, globalTable, resetApplication, Topology } from "../../../../src/streams/index.ts";
 import { RETRY_MS } from "../../../../src/streams/runtime/clients.ts";
 import type { Scenario } from "../scenario.ts";
-import { CHANGELOG, numbers, type Running, type Stage, SUM, streamsScenario } from "./stage.ts";
+import {
+  CHANGELOG,
+  numbers,
+  type Running,
+  type Stage,
+  SUM,
+  streamsScenario,
+  summing,
+} from "./stage.ts";
 
 const MAX_LAG = "max.compaction.lag.ms";
 const COMPACT = { "cleanup.policy": "compact" };
@@ -27,9 +35,9 @@ function configure(
   return stage.admin.alterConfigs([{ type: "topic", name, changes }], { confirm: true });
 }
 
-async function maxLagOf({ admin }: Stage, name: string): Promise<number> {
+async function settingOf({ admin }: Stage, name: string, setting = MAX_LAG): Promise<number> {
   const [config] = await admin.describeConfigs([{ type: "topic", name }]);
-  return Number(config?.entries.find(({ key }) => key === MAX_LAG)?.value);
+  return Number(config?.entries.find(({ key }) => key === setting)?.value);
 }
 
 /** Starts the machine `one`, and waits until the sum of `a` is 1. */
@@ -375,14 +383,34 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       const one = stage.start("one", topology);
       await stage.until(() => one.error ?? one.app.status().state, "running");
       const limits = () =>
-        Promise.all(["n", "rates", "sums"].map((name) => maxLagOf(stage, `app-${name}-changelog`)));
+        Promise.all(
+          ["n", "rates", "sums"].map((name) => settingOf(stage, `app-${name}-changelog`)),
+        );
       assert.deepEqual(await limits(), [2 ** 63, 60_000, 60_000]);
       await configure(stage, "names", { [MAX_LAG]: 5_000 });
       await stage.until(limits, [2 ** 63, 60_000, 5_000]);
+      await stage.until(() => settingOf(stage, "app-all-repartition", "segment.ms"), 5_000);
       await one.app.close();
       await configure(stage, "rates", { [MAX_LAG]: 9_000 });
       stage.start("one", topology);
       await stage.until(limits, [2 ** 63, 9_000, 5_000], 5_000);
+    },
+  ),
+
+  streamsScenario(
+    "erased-unused-store",
+    "a store whose task has moved is deleted within its limit for erasure",
+    async (stage) => {
+      await stage.admin.createTopics([
+        { name: "in", partitions: 2, configs: { ...COMPACT, [MAX_LAG]: 20_000 } },
+      ]);
+      const options = stage.boot("disk");
+      const one = stage.start("one", summing(), options);
+      await stage.until(() => one.app.status().state, "running");
+      const two = stage.start("two");
+      await stage.until(() => two.app.status().ready, true);
+      const { files } = options.environment!.disk!;
+      await stage.until(async () => (await files.list("/state/app/stores")).length, 1, 20_000);
     },
   ),
 

@@ -9,7 +9,6 @@ import type { InputRecord, Watermark } from "./core/time/input.ts";
 import type { OpenStep, Quiet, Stamp } from "./core/time/stamps.ts";
 import type { MarkIdle } from "./core/time/topic-input.ts";
 import type { Lineage } from "./lineage.ts";
-import type { QueryableStore } from "./processor/store-query.ts";
 
 export type { InputRecord };
 
@@ -18,8 +17,6 @@ export interface Plan {
   /** Every instance keeps all partitions of these topics, and catches up before it processes. */
   readonly globalTopics: readonly string[];
   readonly lineage: Lineage;
-  /** Takes a table or windowed table of this topology, or its name. Throws INVALID_ARGUMENT. */
-  storeOf(table: unknown): QueryableStore;
 }
 
 /** The steps that run together. A task is one partition number of a subtopology. */
@@ -208,6 +205,8 @@ export interface Drop {
   readonly message: string;
   /** Other steps have used it, and would do so again if it were sent back. */
   readonly isPartlyProcessed: boolean;
+  /** For a record in the wrong partition, the right one. */
+  readonly keyPartition?: number | undefined;
 }
 
 /** A valid argument of `Producer.send`, for the default partitioner. */

@@ -7,8 +7,8 @@ import type { Topic } from "./codecs.ts";
 import type { KeptReason } from "./core/kept-records.ts";
 import type { Watermark } from "./core/time/input.ts";
 import type { OpenStep } from "./core/time/stamps.ts";
-import type { Drop, NewestOf, OutputRecord, Plan } from "./plan.ts";
-import { compile } from "./processor/compile.ts";
+import type { Drop, NewestOf, OutputRecord } from "./plan.ts";
+import { compile, type QueryablePlan } from "./processor/compile.ts";
 import { binaryOf } from "./processor/formats.ts";
 import { MemoryState } from "./processor/memory-state.ts";
 import { copy, MemoryTask } from "./processor/memory-task.ts";
@@ -16,7 +16,7 @@ import { Naming } from "./processor/naming.ts";
 import { type StoreTasks, tableQuery } from "./processor/table-query.ts";
 import { duration, exactly, graphTopic } from "./topology/arguments.ts";
 import type { Topology } from "./topology/topology.ts";
-import type { Query, Queryable, Table, TableQuery } from "./topology/types.ts";
+import type { Queryable, TableQuery } from "./topology/types.ts";
 
 export interface TestDriverOptions {
   /** Of every topic. Default 1. */
@@ -76,7 +76,7 @@ export class TestDriver {
   };
   /** How many records have missed the table's row, the session or the timer of their own time. */
   outOfOrder = 0;
-  readonly #plan: Plan;
+  readonly #plan: QueryablePlan;
   readonly #partitions: number;
   readonly #tasks: MemoryTask[] = [];
   readonly #globals = new MemoryState();
@@ -161,9 +161,7 @@ export class TestDriver {
     });
   }
 
-  query<Key, Value>(table: Table<Key, Value>): TableQuery<Key, Value>;
-  query<Key, Result>(table: Queryable<Key, Result>): Query<Key, Result>;
-  query(table: unknown): unknown {
+  query<Key, Result>(table: Queryable<Key, Result>): TableQuery<Key, Result> {
     const store = this.#plan.storeOf(table);
     const tasks = this.#readers.get(store.subtopology.sources[0]!.topic)!;
     const ask: StoreTasks["ask"] = (partition, question) =>
@@ -177,7 +175,7 @@ export class TestDriver {
         await inTurn(async () => undefined);
         yield* query.rows(range);
       },
-    } satisfies typeof query;
+    } satisfies typeof query as unknown as TableQuery<Key, Result>;
   }
 
   /** Lets time pass without input, for steps with `closeAfterIdleMs`. */

@@ -14,8 +14,13 @@ import { type QueryableStore, queryableStore } from "./store-query.ts";
 import { TaskProcessor } from "./task-processor.ts";
 import { Timing } from "./timing.ts";
 
+export interface QueryablePlan extends Plan {
+  /** Takes a table or windowed table of this topology, or its name. Throws INVALID_ARGUMENT. */
+  storeOf(table: unknown): QueryableStore;
+}
+
 /** Steps that are added to the topology afterwards are not part of the plan. */
-export function compile(topology: object, applicationId: string): Plan {
+export function compile(topology: object, applicationId: string): QueryablePlan {
   const graph = GRAPHS.get(topology);
   if (graph === undefined) throw invalidArgument("topology", topology, "a Topology");
   if (graph.steps.length === 0) {

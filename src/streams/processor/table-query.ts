@@ -3,7 +3,7 @@ import { invalidArgument } from "../../client/arguments.ts";
 import { int64, object, optional } from "../../client/shapes.ts";
 import type { Binary } from "../core/rows.ts";
 import type { Subtopology, TimeRange } from "../plan.ts";
-import type { TableQuery } from "../topology/types.ts";
+import type { Query, TableScan } from "../topology/types.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
 import type { KeyAnswer, QueryableStore, Question, RangeAnswer } from "./store-query.ts";
 import { tableScan } from "./table-scan.ts";
@@ -22,7 +22,9 @@ const SAMPLE_ROWS = 16;
 
 export const timeRange = object<TimeRange>({ fromMs: optional(int64), toMs: optional(int64) });
 
-export function tableQuery(store: QueryableStore, tasks: StoreTasks): TableQuery<unknown, unknown> {
+export type UntypedQuery = Query<unknown, unknown> & TableScan<unknown, unknown>;
+
+export function tableQuery(store: QueryableStore, tasks: StoreTasks): UntypedQuery {
   const { formats } = store;
   const finder = new KeyFinder(store, tasks);
   return {

@@ -15,11 +15,10 @@ import { base64Url } from "../../core/base/bytes.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Binary } from "../core/rows.ts";
-import type { Plan } from "../plan.ts";
+import type { QueryablePlan } from "../processor/compile.ts";
 import { binaryOf, bytesOf } from "../processor/formats.ts";
 import { MAX_ANSWER_ROWS, type QueryableStore, type Question } from "../processor/store-query.ts";
-import { tableQuery, timeRange } from "../processor/table-query.ts";
-import type { TableQuery } from "../topology/types.ts";
+import { tableQuery, timeRange, type UntypedQuery } from "../processor/table-query.ts";
 import type { Clients } from "./clients.ts";
 import type { Instance } from "./instance.ts";
 import type { Settings } from "./options.ts";
@@ -42,7 +41,7 @@ export type QueryHandler = (
 
 export interface QueryParts {
   readonly clients: Clients;
-  readonly plan: Plan;
+  readonly plan: QueryablePlan;
   readonly settings: Settings;
   readonly stop: AbortSignal;
   /** Undefined until the application has started. */
@@ -62,13 +61,13 @@ const NOT_STARTED = "the application has not started; call run()";
 
 export class Queries {
   readonly #parts: QueryParts;
-  readonly #queries = new Map<QueryableStore, TableQuery<unknown, unknown>>();
+  readonly #queries = new Map<QueryableStore, UntypedQuery>();
 
   constructor(parts: QueryParts) {
     this.#parts = parts;
   }
 
-  of(store: QueryableStore): TableQuery<unknown, unknown> {
+  of(store: QueryableStore): UntypedQuery {
     const query =
       this.#queries.get(store) ??
       tableQuery(store, {

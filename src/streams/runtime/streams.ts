@@ -4,9 +4,8 @@ import { errorMessage } from "../../client/consumer/dead-letters.ts";
 import { closedError } from "../../client/errors.ts";
 import type { StatusOptions } from "../../client/observability/status.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import type { Plan } from "../plan.ts";
-import { compile } from "../processor/compile.ts";
-import type { Query, Queryable, Table, TableQuery, Topology } from "../topology/index.ts";
+import { compile, type QueryablePlan } from "../processor/compile.ts";
+import type { Queryable, TableQuery, Topology } from "../topology/index.ts";
 import { Clients } from "./clients.ts";
 import { Instance } from "./instance.ts";
 import { registerMetrics } from "./metrics.ts";
@@ -32,7 +31,7 @@ export class Streams implements AsyncDisposable {
    */
   readonly handler: QueryHandler;
   readonly #settings: Settings;
-  readonly #plan: Plan;
+  readonly #plan: QueryablePlan;
   readonly #clients: Clients;
   readonly #queries: Queries;
   readonly #stop = sharedController();
@@ -84,10 +83,9 @@ export class Streams implements AsyncDisposable {
    * Reads a table's committed state, on the instances that own its keys. A read waits through a
    * rebalance or a restoration, and rejects with REQUEST_TIMED_OUT after `queryTimeoutMs`.
    */
-  query<Key, Value>(table: Table<Key, Value>): TableQuery<Key, Value>;
-  query<Key, Result>(table: Queryable<Key, Result>): Query<Key, Result>;
-  query(table: unknown): unknown {
-    return this.#queries.of(this.#plan.storeOf(table));
+  query<Key, Result>(table: Queryable<Key, Result>): TableQuery<Key, Result> {
+    const query: unknown = this.#queries.of(this.#plan.storeOf(table));
+    return query as TableQuery<Key, Result>;
   }
 
   /** Returns the instance's health, tasks, lag and record counts. It does not wait for a broker. */

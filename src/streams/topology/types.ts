@@ -120,9 +120,9 @@ export interface TableScan<Key, Value> {
   page(options?: PageOptions<Key>): Promise<TablePage<Key, Value>>;
 }
 
-export interface TableQuery<Key, Value>
-  extends Query<Key, Value | undefined>,
-    TableScan<Key, Value> {}
+/** Only a table without windows has `rows` and `page`. */
+export type TableQuery<Key, Result> = Query<Key, Result> &
+  (undefined extends Result ? TableScan<Key, NonNullable<Result>> : unknown);
 
 /** The latest value of each key. */
 export interface Table<Key, Value> extends Queryable<Key, Value | undefined> {

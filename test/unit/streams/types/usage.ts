@@ -77,6 +77,11 @@ keyed
   .window({ gapMs: 1, graceMs: 0 })
   // @ts-expect-error Sessions need `merge`.
   .aggregate("s", { initial: () => 0, add: (sum) => sum, value: number });
+for await (const { key, value } of driver.query(rates).rows({ prefix: "a" })) key.at(value + 1);
+// @ts-expect-error Windows are read by key.
+driver.query(keyed.window({ sizeMs: 1, graceMs: 0 }).count("w")).rows();
+// @ts-expect-error A window needs its grace.
+keyed.window({ sizeMs: 1 });
 // @ts-expect-error The key is a string.
 await driver.query(rates).get(1);
 // @ts-expect-error The value is an order.

@@ -3,6 +3,7 @@ import { deadLetterOf } from "../../src/client/consumer/dead-letters.ts";
 import { Admin, type ClientOptions, Producer } from "../../src/client/index.ts";
 import {
   KEPT_TOPIC,
+  KEY_PARTITION_HEADER,
   type KeptReason,
   keptTopicOf,
   PARTLY_PROCESSED_HEADER,
@@ -17,6 +18,7 @@ export interface Kept {
   readonly value: string;
   readonly timestamp?: number;
   readonly isPartlyProcessed?: boolean;
+  readonly keyPartition?: number;
 }
 
 /** Writes them in one transaction, so a marker follows them. */
@@ -50,6 +52,8 @@ export async function keep(
     const error = { name: reason, message: "its window had closed" };
     const letter = deadLetterOf(name, raw, { group: applicationId, error, attempts: 1 });
     const partly = each.isPartlyProcessed ? [{ key: PARTLY_PROCESSED_HEADER, value: "true" }] : [];
+    if (each.keyPartition !== undefined)
+      partly.push({ key: KEY_PARTITION_HEADER, value: String(each.keyPartition) });
     return { ...letter, headers: [...(letter.headers as typeof partly), ...partly] };
   });
   await producer.transaction((tx) => tx.sendBatch(name, letters));

@@ -35,7 +35,9 @@ export function timestampRefusalIn(
 
 /** The shortest retention among the topic limits that refused a new topic. `violationsOf` names them. */
 export function retentionLimitIn(message: string): number | undefined {
-  const limits = [...message.matchAll(/allows a retention of at most \w+ \(retention\.ms=(\d+)\)/g)];
+  const limits = [
+    ...message.matchAll(/allows a retention of at most \w+ \(retention\.ms=(\d+)\)/g),
+  ];
   return limits.length === 0 ? undefined : Math.min(...limits.map(([, ms]) => Number(ms)));
 }
 

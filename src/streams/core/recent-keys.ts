@@ -1,4 +1,4 @@
-/** A number for each of the keys that were set last, in memory. Only warnings may depend on it. */
+/** A number for each of the keys that were set last, in memory. No result may depend on it. */
 import type { Binary } from "./rows.ts";
 
 /** Between one and two times this many keys are kept. */

@@ -51,7 +51,9 @@ export function dropsOf(dropped: readonly Dropped[], batch: FinishedBatch): Drop
     const message = `the step ${stepTitle(step)} could not use ${recordName(record)}: ${whyOf(each, step, taken)}`;
     // Other steps had a held record in an earlier batch.
     const isPartlyProcessed = !isTimed && (used.has(event.input) || wasHeld(event));
-    drops.set(subject, { reason, record, message, isPartlyProcessed });
+    const refusal = step.source && taken[event.input]!.entry.refusal;
+    const keyPartition = refusal?.reason === "wrong-partition" ? refusal.keyPartition : undefined;
+    drops.set(subject, { reason, record, message, isPartlyProcessed, keyPartition });
   }
   return [...drops.values()];
 }

@@ -1,11 +1,16 @@
-/** Inputs that meet in a join or a store must have each key in the partition that their partitioner picks. */
+/**
+ * Inputs that meet in a join or a store must have each key in the partition that their partitioner picks.
+ * The only input of a store may follow any partitioner, but not two.
+ */
 import { crc32 } from "node:zlib";
 import { invalidArgument } from "../../client/arguments.ts";
 import { partitionOfKey } from "../../core/base/murmur2.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { RecentKeys } from "../core/recent-keys.ts";
 import type { Binary } from "../core/rows.ts";
 import { type Entry, type InputRecord, refused } from "../core/time/input.ts";
 import type { SourcePartitioner } from "../topology/types.ts";
+import { keyName } from "./failures.ts";
 import { binaryOf } from "./formats.ts";
 import { isSource, reachable, type SourceStep, type Step, stepTitle } from "./graph.ts";
 
@@ -20,6 +25,14 @@ interface Recent {
   strays: { readonly serial: number; readonly id: Binary }[];
 }
 
+/** Where the keys of a store's only input were seen, from the first that its partitioner would put elsewhere. */
+interface Strays {
+  readonly partitions: RecentKeys;
+  hasAny: boolean;
+  /** Those that were seen in another partition too. */
+  readonly split: Set<Binary>;
+}
+
 /** An instance has one for each subtopology, which all its tasks share. */
 export class KeyPlacement {
   /** Set for good once an input has proved to follow another partitioner. No batch may run then. */
@@ -27,6 +40,7 @@ export class KeyPlacement {
   readonly #partitioner: SourcePartitioner;
   readonly #topic: string;
   readonly #checked = new Map<string, Recent>();
+  readonly #alone = new Map<string, Strays>();
 
   /** Throws INVALID_ARGUMENT if the sources of the stores declare different partitioners. */
   constructor(steps: readonly Step[]) {
@@ -43,6 +57,14 @@ export class KeyPlacement {
     }
     for (const { source } of groups.filter(({ length }) => length > 1).flat())
       if (!source.isRepartition) this.#checked.set(source.name, { count: 0, strays: [] });
+    for (const { source } of groups.flat()) {
+      if (source.isRepartition || this.#checked.has(source.name)) continue;
+      this.#alone.set(source.name, {
+        partitions: new RecentKeys(),
+        hasAny: false,
+        split: new Set(),
+      });
+    }
   }
 
   partitionOf(key: Uint8Array, count: number): number {
@@ -56,8 +78,31 @@ export class KeyPlacement {
 
   /** Refuses the entries that are in the wrong one of `count` partitions. */
   check(topic: string, entries: Entry[], count: number): void {
-    const recent = this.#checked.get(topic);
-    if (recent === undefined || count <= 1) return;
+    if (count <= 1) return;
+    const [recent, strays] = [this.#checked.get(topic), this.#alone.get(topic)];
+    if (recent !== undefined) this.#checkJoined(topic, recent, entries, count);
+    else if (strays !== undefined) this.#checkAlone(topic, strays, entries, count);
+  }
+
+  #checkAlone(topic: string, strays: Strays, entries: readonly Entry[], count: number): void {
+    for (const { record, refusal } of entries) {
+      const { key, partition } = record;
+      if (key === null || refusal !== undefined) continue;
+      const isStray = this.partitionOf(key, count) !== partition;
+      strays.hasAny ||= isStray;
+      if (!strays.hasAny) continue;
+      const id = binaryOf(key);
+      const other = strays.partitions.get(id);
+      if (other === undefined) strays.partitions.set(id, partition);
+      else if (other !== partition && strays.split.add(id).size > TOLERATED_KEYS) {
+        const message = `${topic} has the key ${keyName(id)} in partitions ${other} and ${partition}, and other keys in two partitions too, so their state would be split; give its producers one partitioner (for murmur2 in librdkafka, set partitioner=murmur2_random), or pass it through a keyBy`;
+        this.failure ??= new OttlaError("INVALID_PARTITIONS", message, { field: "partitioner" });
+        return;
+      }
+    }
+  }
+
+  #checkJoined(topic: string, recent: Recent, entries: Entry[], count: number): void {
     let example: string | undefined;
     for (let at = 0; at < entries.length; at++) {
       const { record, refusal } = entries[at]!;
@@ -67,7 +112,7 @@ export class KeyPlacement {
       const partition = this.partitionOf(key, count);
       if (partition === record.partition) continue;
       const why = `its key belongs in partition ${partition} by the partitioner ${nameOf(this.#partitioner)}`;
-      entries[at] = refused(record, { reason: "wrong-partition", why });
+      entries[at] = refused(record, { reason: "wrong-partition", why, keyPartition: partition });
       recent.strays.push({ serial, id: binaryOf(key) });
       example = `${placeOf(record)} belongs in partition ${partition}`;
     }

@@ -7,7 +7,12 @@ import { retentionLimitIn } from "../../core/model/error-sentences.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { RECORD_HEADERS_COUNT } from "../../core/record/record-rules.ts";
-import { KEPT_TOPIC, keptTopicOf, PARTLY_PROCESSED_HEADER } from "../core/kept-records.ts";
+import {
+  KEPT_TOPIC,
+  KEY_PARTITION_HEADER,
+  keptTopicOf,
+  PARTLY_PROCESSED_HEADER,
+} from "../core/kept-records.ts";
 import type { Drop } from "../plan.ts";
 import type { Clients } from "./clients.ts";
 import { QUESTION_TIMEOUT_MS } from "./log-ends.ts";
@@ -16,7 +21,6 @@ import type { Settings } from "./options.ts";
 /** The most that the cause adds to a record. */
 const CAUSE = { bytes: 8 * 1024, headers: 16 } as const;
 const LIMIT_CONFIGS = { "max.message.bytes": LIMITS.batchBytes } as const;
-
 
 export class RecordKeeper {
   readonly #clients: Clients;
@@ -80,7 +84,7 @@ export class RecordKeeper {
     return cause.message.includes(this.#topic) ? cause : undefined;
   }
 
-  #letterOf({ isPartlyProcessed, message, reason, record }: Drop): ProducerRecord {
+  #letterOf({ isPartlyProcessed, keyPartition, message, reason, record }: Drop): ProducerRecord {
     const { headers, key, value } = record;
     const fits =
       recordBytes(key, value, headers) + CAUSE.bytes <= LIMITS.batchBytes &&
@@ -90,8 +94,10 @@ export class RecordKeeper {
     const error = { name: reason, message: fits ? message : `too large to copy: ${message}` };
     const group = this.#settings.applicationId;
     const letter = deadLetterOf(this.#topic, kept, { group, error, attempts: 1 });
-    if (!isPartlyProcessed) return letter;
-    const partly = { key: PARTLY_PROCESSED_HEADER, value: "true" };
-    return { ...letter, headers: [...(letter.headers as (typeof partly)[]), partly] };
+    const all = [...(letter.headers as { key: string; value: string }[])];
+    if (isPartlyProcessed) all.push({ key: PARTLY_PROCESSED_HEADER, value: "true" });
+    if (keyPartition !== undefined)
+      all.push({ key: KEY_PARTITION_HEADER, value: `${keyPartition}` });
+    return { ...letter, headers: all };
   }
 }

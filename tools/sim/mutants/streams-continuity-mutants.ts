@@ -60,9 +60,9 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "streams-ignores-the-partitioner",
-    file: "src/streams/runtime/key-placement.ts",
-    find: "count <= 1",
-    replace: "true",
+    file: "src/streams/processor/key-placement.ts",
+    find: "other !== partition &&",
+    replace: "false &&",
     scenario: "streams-other-partitioner",
     seeds: "cluster",
   },

@@ -76,4 +76,12 @@ export const STREAMS_OPERATION_MUTANTS: readonly Mutant[] = [
     scenario: "streams-kept-expiry",
     seeds: "cluster",
   },
+  {
+    name: "streams-redrives-over-a-newer-row",
+    file: "src/streams/runtime/admin/kept-change.ts",
+    find: "if (isCompacted)",
+    replace: "if (false)",
+    scenario: "streams-redrive-to-a-table",
+    seeds: "cluster",
+  },
 ];

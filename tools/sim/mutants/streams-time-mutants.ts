@@ -189,7 +189,7 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-keeps-nothing-under-a-retention-limit",
     file: "src/streams/runtime/record-keeper.ts",
-    find: "limits.length === 0",
+    find: "limitMs === undefined",
     replace: "true",
     scenario: "streams-kept-limits",
     seeds: "cluster",

@@ -16,7 +16,7 @@ import {
 import { EXPIRED, marksGroupOf, openKept, summaryOf } from "./kept-log.ts";
 import { readReports, readWaits } from "./member-reports.ts";
 import type { ApplicationDescription, KeptSummary } from "./operations-types.ts";
-import { findTopic, type Operator, patient, retentionMsOf, whyUnknown } from "./operator.ts";
+import { cleanupOf, findTopic, type Operator, patient, whyUnknown } from "./operator.ts";
 import {
   describeTask,
   type GroupFacts,
@@ -129,7 +129,7 @@ class Look {
   #retentionMs(name: string): Promise<number | null> {
     return this.#unless("When the kept records expire is unknown", async () => {
       this.#need("describe-configs", "topic", name);
-      return await retentionMsOf(this.#operator, name);
+      return (await cleanupOf(this.#operator, name)).retentionMs;
     });
   }
 

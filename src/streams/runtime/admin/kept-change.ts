@@ -19,15 +19,8 @@ import {
   marksGroupOf,
   openKept,
 } from "./kept-log.ts";
-import type { KeptChange, KeptRecord } from "./operations-types.ts";
-import {
-  findTopic,
-  type Operator,
-  patient,
-  rangeOf,
-  retentionMsOf,
-  whyUnknown,
-} from "./operator.ts";
+import type { KeptChange } from "./operations-types.ts";
+import { cleanupOf, findTopic, type Operator, patient, rangeOf, whyUnknown } from "./operator.ts";
 
 export interface KeptSelection {
   /** Every record, those with one reason, or those with these offsets in the kept topic. */
@@ -46,8 +39,8 @@ const TOPIC_REFUSALS = /^(TOPIC_AUTHORIZATION_FAILED|POLICY_VIOLATION)$/;
 /** Finding a refused record takes some aborted transactions. */
 const REFUSALS_COUNT = 1_000;
 const NAMED_COUNT = 5;
-/** For a topic whose settings the caller cannot read. */
-const DEFAULT_RETENTION_MS = 7 * 86_400_000;
+const REPLACES_NEWER =
+  "they would replace newer values of their keys. Write each key's current value instead, and discard them";
 /** An instance's transactions last about a second. */
 const OPEN_TRANSACTION = { attempts: 20, retryMs: 250 };
 
@@ -182,7 +175,7 @@ class Change {
   /** One refused record aborts its transaction, so the halves are tried until that record is alone. */
   async #handle(entries: readonly Entry[]): Promise<boolean> {
     const wanted = entries.filter((each) => this.#isChosen(each) && !this.#marks.has(each));
-    const chosen = wanted.filter(({ record }) => this.#obstacle(record) === undefined);
+    const chosen = wanted.filter((entry) => this.#obstacle(entry) === undefined);
     let marks = this.#marks.after(entries, new Set(chosen));
     let refusal: OttlaError | undefined;
     if (chosen.length > 0) {
@@ -201,10 +194,10 @@ class Change {
           "too many records were handled ahead of older ones that stay. Send back or discard those first",
         );
     }
-    for (const { offset, record } of wanted) {
-      this.#missing.delete(offset);
-      const cause = this.#obstacle(record) ?? refusal?.message;
-      if (cause !== undefined) this.#leave(offset, cause);
+    for (const entry of wanted) {
+      this.#missing.delete(entry.offset);
+      const cause = this.#obstacle(entry) ?? refusal?.message;
+      if (cause !== undefined) this.#leave(entry.offset, cause);
     }
     if (refusal !== undefined) {
       marks = this.#marks.after(entries, new Set());
@@ -219,20 +212,20 @@ class Change {
     );
   }
 
-  #obstacle({ partlyProcessed, reason, source, timestamp }: KeptRecord): string | undefined {
+  #obstacle({ partition, record }: Entry): string | undefined {
+    const { partlyProcessed, source, timestamp } = record;
     const { applicationId, request } = this.#parts;
     if (request.action === "discard") return undefined;
     if (source === null)
       return "the result of a timer or a window has no topic to return to, and can only be discarded";
     if (partlyProcessed && request.partlyProcessed !== true)
       return "other steps have processed them, and would count them twice; the option --partly-processed (partlyProcessed) accepts that";
-    const { partition, topic } = source;
+    const { topic } = source;
     // Anyone who can write to the kept topic chooses the headers, and the caller may have wider rights.
     const input = this.#inputs.get(topic);
     if (input === undefined)
       return `${applicationId} does not read ${JSON.stringify(topic.slice(0, LIMITS.topicNameCharacters))}, or you lack Describe on it`;
-    if (reason !== "wrong-partition" && input.partitions[partition] === undefined)
-      return `${topic} has no partition ${partition}`;
+    if (input.partitions[partition] === undefined) return `${topic} has no partition ${partition}`;
     if ((timestamp ?? Infinity) < (this.#expiredBeforeMs.get(topic) ?? 0))
       return `they are older than the retention of ${topic}, which could delete them unread, so start ${applicationId} first`;
     return this.#refusedTopics.get(topic);
@@ -243,12 +236,16 @@ class Change {
     const { group, offsets } = await readGroup(operator, applicationId);
     const subscribed = group?.members.flatMap(({ topics }) => topics) ?? [];
     const read = new Set([...subscribed, ...offsets.map(({ topic }) => topic)]);
-    for (const name of group?.members.length ? [] : read) {
-      const retentionMs = await retentionMsOf(operator, name).catch((thrown: unknown) => {
-        whyUnknown(thrown);
-        return DEFAULT_RETENTION_MS;
-      });
-      this.#expiredBeforeMs.set(name, operator.clock.wallMs() - (retentionMs ?? Infinity));
+    for (const name of read) {
+      try {
+        const { isCompacted, retentionMs } = await cleanupOf(operator, name);
+        if (isCompacted)
+          this.#refusedTopics.set(name, `${name} is compacted, so ${REPLACES_NEWER}`);
+        if (group?.members.length) continue;
+        this.#expiredBeforeMs.set(name, operator.clock.wallMs() - (retentionMs ?? Infinity));
+      } catch (thrown) {
+        this.#refusedTopics.set(name, `the settings of ${name} are unknown: ${whyUnknown(thrown)}`);
+      }
     }
     const topics = await operator.admin.listTopics(patient(operator));
     return new Map(topics.filter(({ name }) => read.has(name)).map((each) => [each.name, each]));
@@ -259,8 +256,8 @@ class Change {
     await this.#checkTopic();
     const transaction = producer.transaction((tx) => {
       if (request.action === "redrive") {
-        for (const { record } of chosen)
-          void tx.send(originalOf(record, applicationId)).catch(() => undefined);
+        for (const entry of chosen)
+          void tx.send(originalOf(entry, applicationId)).catch(() => undefined);
       }
       const offsets = [{ topic: log.topic.name, partition: 0, ...stored }];
       tx.sendOffsets(offsets, { groupId: marksGroupOf(applicationId) });
@@ -322,11 +319,11 @@ class Change {
   }
 }
 
-function originalOf(record: KeptRecord, applicationId: string): ProducerRecord {
-  const { headers, key, reason, source, timestamp, value } = record;
+function originalOf({ partition, record }: Entry, applicationId: string): ProducerRecord {
+  const { headers, key, source, timestamp, value } = record;
   return {
     topic: source?.topic ?? "",
-    partition: reason === "wrong-partition" ? undefined : source?.partition,
+    partition,
     key,
     value,
     timestamp: timestamp ?? undefined,

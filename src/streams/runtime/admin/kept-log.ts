@@ -4,6 +4,7 @@ import { headerText } from "../../../client/consumer/headers.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import {
   KEPT_REASONS,
+  KEY_PARTITION_HEADER,
   type KeptReason,
   keptTopicOf,
   PARTLY_PROCESSED_HEADER,
@@ -29,6 +30,8 @@ export interface KeptLog extends TopicRange {
 export interface Entry extends Markable {
   readonly record: KeptRecord;
   readonly bytes: number;
+  /** Where a redrive writes it. */
+  readonly partition: number;
 }
 
 export interface PageRequest<Shown> {
@@ -187,5 +190,6 @@ function entryOf(raw: RawRecord): Entry {
     (sum, each) => sum + (each?.length ?? 0),
     0,
   );
-  return { offset, kind: record.reason + suffix, record, bytes };
+  const partition = Number(headerText(raw, KEY_PARTITION_HEADER) ?? number("partition"));
+  return { offset, kind: record.reason + suffix, record, bytes, partition };
 }

@@ -63,15 +63,22 @@ export async function rangeOf(operator: Operator, topic: TopicDescription): Prom
   return { topic, from, to };
 }
 
-/** How long the topic keeps a record, from its timestamp on. Null if time deletes none. */
-export async function retentionMsOf(operator: Operator, name: string): Promise<number | null> {
+/** `retentionMs` is how long the topic keeps a record, from its timestamp on. Null if time deletes none. */
+export async function cleanupOf(
+  operator: Operator,
+  name: string,
+): Promise<{ readonly isCompacted: boolean; readonly retentionMs: number | null }> {
   const [config] = await operator.admin.describeConfigs(
     [{ type: "topic", name }],
     patient(operator),
   );
   const setting = (key: string) => config?.entries.find((entry) => entry.key === key)?.value;
   const retentionMs = Number(setting("retention.ms"));
-  return retentionMs >= 0 && setting("cleanup.policy") !== "compact" ? retentionMs : null;
+  const policy = setting("cleanup.policy") ?? "";
+  return {
+    isCompacted: policy.includes("compact"),
+    retentionMs: retentionMs >= 0 && policy !== "compact" ? retentionMs : null,
+  };
 }
 
 /** Why a figure is unknown. Throws unless that is an outage or a missing right. */

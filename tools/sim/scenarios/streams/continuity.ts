@@ -213,19 +213,21 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "other-partitioner",
-    "keys in the wrong partition cause one warning",
+    "an aggregate takes any one partitioner, and stops at keys that two have placed",
     async (stage) => {
       await stage.create(2, "in");
-      const warnings: string[] = [];
-      stage.start("one", summing(), collecting(warnings));
-      const told = () => warnings.filter((text) => String(text).includes("murmur2_random")).length;
-      await stage.send("in", "a", 1);
-      await stage.outputIs(1);
-      assert.equal(told(), 0);
-      for (const partition of [0, 1, 0, 1])
-        await stage.producer.send({ topic: "in", partition, key: "a", value: "1" });
-      await stage.until(() => stage.output.length, 5);
-      assert.equal(told(), 1);
+      const one = stage.start("one");
+      const keys = [..."abcdefgh"];
+      const send = (partition: number) =>
+        stage.producer.sendBatch(
+          "in",
+          keys.map((key) => ({ key, value: "1", partition })),
+        );
+      await send(0);
+      await stage.until(() => stage.output.length, keys.length);
+      await send(1);
+      await stage.until(() => /in partitions 0 and 1/.test(String(one.error)), true);
+      assert.equal(stage.output.length, keys.length);
     },
   ),
 

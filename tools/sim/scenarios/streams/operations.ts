@@ -190,7 +190,7 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       await keep(stage.options, "app", [
         { value: "0", partition: other },
         { value: "1", reason: "wrong-time", timestamp: Date.UTC(2099, 0) },
-        { value: "2", reason: "wrong-partition", partition: other },
+        { value: "2", reason: "wrong-partition", partition: other, keyPartition: own },
         { value: "3", isPartlyProcessed: true },
         { value: "4", topic: "" },
         { value: "5", topic: "foreign" },
@@ -315,6 +315,23 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       await stage.admin.deleteTopics([KEPT]);
       await keep(stage.options, "app", many(2));
       assert.deepEqual(await state(), [2, false]);
+    },
+  ),
+
+  streamsScenario(
+    "redrive-to-a-table",
+    "a redrive replaces no newer row of a compacted topic",
+    async (stage) => {
+      const configs = { "cleanup.policy": "compact" };
+      await stage.admin.createTopics([{ name: "in", partitions: 1, configs }]);
+      stage.start("one");
+      await stage.send("in", "a", 1);
+      await stage.outputIs(1);
+      await keep(stage.options, "app", [{ value: "0" }]);
+      const { outcome, problems } = await redriveKeptRecords({ ...of(stage), records: "all" });
+      assert.equal(outcome, "refused");
+      assert.match(problems.join(), /in is compacted/);
+      assert.equal(await offsetOf(stage, "in", "end"), 1);
     },
   ),
 ];

@@ -426,13 +426,14 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       const warnings: string[] = [];
       const warn = (_: unknown, text: unknown): void => void warnings.push(String(text));
       const one = stage.start("one", topology, {
+        commitIntervalMs: 0,
         logger: { debug() {}, info() {}, error: warn, warn },
       });
-      const keys = Array.from({ length: 400 }, (_, at) => String(1_000 - at));
+      const keys = Array.from({ length: 900 }, (_, at) => String(999 - at));
       for (const key of keys) {
         if (key === "800") one.node.disk.arm("write-error", { path: "+copy" });
         await stage.send("in", key, 1);
-        await stage.sleep(20);
+        await stage.sleep(2);
       }
       const rows = () => Promise.all(keys.map((key) => one.get(key, "in")));
       await stage.until(

@@ -182,7 +182,10 @@ export const ROLLBACK_SCENARIOS: readonly Scenario[] = [
       await deploy(stage, version(rated, summed), 1, 1);
       await deploy(stage, version(rated), 2);
       await setOffset(stage, "in", 0);
-      await stage.stops(stage.start("one", version(rated, summed)), /before offset 1, but would/);
+      await stage.stops(
+        stage.start("one", version(rated, summed)),
+        /before offset 1, but would.*delete the topic/,
+      );
       await setOffset(stage, "in", 1);
       await deploy(stage, version(rated, summed), 4, 7);
     },

@@ -223,3 +223,51 @@ test("an undecodable record takes no buffered message with it", async () => {
   seeking.seek({ ...T0, offset: 0 });
   expect((await seeking.messages().next()).value.offset).toBe(0);
 });
+
+describe("a loop that hands its messages on", () => {
+  async function collect(consumer, source) {
+    const chunk = [];
+    for await (const message of source) {
+      if (chunk.push(message) < 10) continue;
+      for (const each of chunk.splice(0)) consumer.acknowledge(each);
+      if (message.offset === 29) return;
+    }
+  }
+
+  test("stops at its first acknowledgement, and commits none of them", async () => {
+    const consumer = await member("collects");
+    await expect(collect(consumer, consumer)).rejects.toThrow(/offset 0: .*Readable.from/);
+    await consumer.close();
+    expect(await committed("collects")).toBe(0);
+  });
+
+  test("commits what it acknowledges if it reads through a stream", async () => {
+    const consumer = await member("collects-from");
+    await collect(consumer, Readable.from(consumer));
+    await consumer.close();
+    expect(await committed("collects-from")).toBe(30);
+  });
+
+  test("is found in a handler too", async () => {
+    const consumer = await member("collects-in-handler");
+    const chunk = [];
+    const eachMessage = (message) => {
+      if (chunk.push(message) >= 10) consumer.acknowledge(chunk[0]);
+    };
+    await expect(consumer.run({ eachMessage })).rejects.toThrow(/had gone on/);
+    await consumer.close();
+    expect(await committed("collects-in-handler")).toBe(0);
+  });
+
+  test("is not a keyed handler that acknowledges its own message", async () => {
+    const consumer = await member("keyed");
+    let count = 0;
+    const eachMessage = async (message) => {
+      await setImmediate();
+      consumer.acknowledge(message);
+      if (++count === COUNT) void consumer.close();
+    };
+    await consumer.run({ eachMessage, orderBy: "key", concurrency: 8 });
+    expect(await committed("keyed")).toBe(COUNT);
+  });
+});

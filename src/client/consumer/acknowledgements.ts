@@ -26,9 +26,11 @@ const LIMIT_COUNT = 10_000;
 /** How long the oldest message may wait without a report, before and after the first acknowledgement. */
 const PATIENCE_MS = { first: 30_000, later: 300_000 } as const;
 const ADVICE =
-  "a stream or a call of next() does not mark a message as processed, so call consumer.acknowledge(message) for each one that is processed or dropped";
+  "call consumer.acknowledge(message) for each one that is processed or dropped, because reading marks nothing as processed in a stream, in a loop that a stream waits for, or with next(), as in a loop that was compiled for a target before ES2018";
 
 export class Acknowledgements {
+  /** Set for good once a loop or a handler has proved to go on before its message is processed. */
+  handedOn: OttlaError | undefined;
   readonly #parts: AcknowledgementParts;
   readonly #holders = new Set<Holder>();
   readonly #reported = new WeakSet<Outstanding>();
@@ -52,6 +54,29 @@ export class Acknowledgements {
     this.#holders.add(holder);
     if (this.#isFull(state)) this.#full = state;
     if (this.#isOverdue(state, nowMs)) this.#report(state);
+  }
+
+  /**
+   * No check can see every reader behind a generator, but a late acknowledgement shows it. The consumer
+   * then takes back what it has not committed, and delivers nothing more.
+   */
+  checkInTime(state: PartitionState, offset: Offset): void {
+    if (this.handedOn !== undefined) throw this.handedOn;
+    const { from = 0, end = 0 } = state.passed ?? {};
+    // A stream that has failed may still acknowledge what a later loop has read again.
+    if (offset < from || offset >= end || state.outstanding !== undefined || !this.#isNeeded)
+      return;
+    const { deliveries, driver } = this.#parts;
+    // A keyed run reads ahead of its handlers.
+    if (offset >= (deliveries.processed(state)?.offset ?? 0)) return;
+    for (const each of driver.core.states()) {
+      if (each.passed === undefined) continue;
+      const committed = Math.min(each.committed ?? 0, each === state ? offset : Infinity);
+      each.takenBack = Math.max(each.passed.from, committed);
+    }
+    const message = `${nameOf(state)} at offset ${offset}: the message was acknowledged after its loop or handler had gone on, so it could have been committed before it was processed; wait for each message there, or loop over Readable.from(consumer), which leaves every message to acknowledge`;
+    this.handedOn = new OttlaError("MESSAGE_ABANDONED", message);
+    throw this.handedOn;
   }
 
   acknowledge(state: PartitionState, offsets: readonly Offset[]): void {

@@ -267,6 +267,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const state = this.#state(target);
     this.#acknowledgements.checkSeek(state, target.offset);
     state.outstanding = undefined;
+    state.passed = undefined;
     this.#deliveries.forget(state);
     this.#abandoned.forget(state);
     const { deliveredTopicId, failed, topicId } = state;
@@ -316,13 +317,15 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   /**
    * Marks a message or batch as processed: in a stream's last stage, after `next()`, or before a loop's
    * `break`. A commit includes it once the messages before it are processed too. It does nothing after
-   * `close`, or if the partition has moved.
+   * `close`, or if the partition has moved. Throws MESSAGE_ABANDONED if a loop or a handler has already
+   * gone on without waiting for the message.
    */
   acknowledge(item: Message<Key, Value> | MessageBatch<Key, Value>): void {
     const messages = messagesOf(item);
     const state = this.#driver.core.state(messages[0].topic, messages[0].partition);
     if (state === undefined) return;
     const offsets = messages.map(({ offset }) => offset);
+    this.#acknowledgements.checkInTime(state, offsets[0] as number);
     this.#deliveries.acknowledge(state, offsets);
     this.#abandoned.acknowledge(state, offsets);
     this.#acknowledgements.acknowledge(state, offsets);

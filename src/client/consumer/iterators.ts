@@ -213,6 +213,10 @@ export class Iterators<Key, Value> {
     };
     const request = (asker: Asker, isLoop: boolean): Promise<IteratorResult<Item<Key, Value>>> => {
       const nowMs = cluster.nowMs();
+      if (acknowledgements.handedOn !== undefined && !this.#closed) {
+        end();
+        return Promise.reject(acknowledgements.handedOn);
+      }
       if (first === undefined) acknowledgements.endHolders();
       first ??= asker;
       if (holder === undefined && !(isLoop && asker === first)) {
@@ -223,6 +227,10 @@ export class Iterators<Key, Value> {
       asker.held = undefined;
       asker.isWaiting = true;
       const { state } = delivery;
+      if (state !== undefined && delivery.from < delivery.end) {
+        state.passed ??= { from: delivery.from, end: 0 };
+        state.passed.end = delivery.end;
+      }
       if (slow?.check(delivery, nowMs) === false && !isHandler) slow.settle(delivery);
       delivery.state = undefined;
       commits?.onEnded(delivery, state);

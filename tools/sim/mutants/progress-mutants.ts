@@ -122,4 +122,12 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     scenario: "consumer-outside-the-log",
     seeds: "cluster",
   },
+  {
+    name: "consumer-commits-what-a-loop-handed-on",
+    file: "src/client/consumer/acknowledgements.ts",
+    find: "each.takenBack = Math.max(each.passed.from, committed);",
+    replace: "",
+    scenario: "loop-that-hands-on",
+    seeds: "cluster",
+  },
 ];

@@ -73,6 +73,10 @@ export class PartitionState {
   window: PendingWindow | undefined;
   /** The messages that wait for `acknowledge`. The application's seek clears it. */
   outstanding: Outstanding | undefined;
+  /** The offsets that a loop or a handler has finished by going on, without `acknowledge`. A seek clears it. */
+  passed: { readonly from: Offset; end: Offset } | undefined;
+  /** Set once those offsets have proved not to be processed. No commit goes beyond it. */
+  takenBack: Offset | undefined;
   /** How many messages and batches were delivered. */
   deliveriesCount = 0;
   /** Bytes of this partition's batches in the fetch buffer. */

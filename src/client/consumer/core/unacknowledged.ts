@@ -220,7 +220,8 @@ export class Deliveries {
       if (held !== state || from >= processed.offset) continue;
       processed = { offset: from, leaderEpoch: epochBefore };
     }
-    return processed;
+    const { takenBack = Infinity } = state;
+    return takenBack < processed.offset ? { offset: takenBack, leaderEpoch: NONE } : processed;
   }
 
   /** The deliveries that limit commits. */

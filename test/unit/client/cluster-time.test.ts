@@ -21,12 +21,15 @@ test.each([-86_400_000, 86_400_000])(
 
 test("a streams application keeps its reading when an older broker answers", async () => {
   const clusterTime = vi.fn().mockResolvedValueOnce(nowMs).mockResolvedValue(undefined);
-  const clock = new CheckedClock({ monotonicMs: () => 0, wallMs: () => 5 }, {
+  let monotonicMs = 0;
+  const clock = new CheckedClock({ monotonicMs: () => monotonicMs, wallMs: () => 5 }, {
     clusterTime,
   } as never);
-  await clock.refresh();
-  await clock.refresh();
-  expect(clock.wallMs()).toBe(nowMs);
+  await clock.prepare(new AbortController().signal);
+  monotonicMs = 10_000;
+  clock.wallMs();
+  await vi.waitFor(() => expect(clusterTime).toHaveResolvedTimes(2));
+  expect(clock.wallMs()).toBe(nowMs + 10_000);
 });
 
 test("a streams application warns and waits until the broker's clock is confirmed", async () => {

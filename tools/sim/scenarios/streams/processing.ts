@@ -59,14 +59,23 @@ export const PROCESSING_SCENARIOS: readonly Scenario[] = [
     "an aborted transaction and a frozen instance leave no trace",
     async (stage) => {
       const one = await begin(stage);
+      // Results linger, so the brokers see a transaction only just before it commits.
+      const freezeInTransaction = async (): Promise<string> => {
+        for (;;) {
+          await stage.sleep(1);
+          one.node.pause();
+          await stage.sleep(20);
+          const [open] = await stage.admin.listTransactions();
+          if (open?.state === "Ongoing") return open.transactionalId;
+          one.node.resume();
+        }
+      };
       await stage.send("in", "a", 2);
-      await stage.sleep(50);
-      const [open] = await stage.admin.listTransactions();
-      assert((await stage.admin.abortTransaction(open?.transactionalId as string)).aborted);
+      assert((await stage.admin.abortTransaction(await freezeInTransaction())).aborted);
+      one.node.resume();
       await stage.outputIs(1, 3);
       await stage.send("in", "a", 4);
-      await stage.sleep(50);
-      one.node.pause();
+      await freezeInTransaction();
       const two = stage.start("two");
       await stage.outputIs(1, 3, 7);
       one.node.resume();

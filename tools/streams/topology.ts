@@ -71,7 +71,8 @@ export function applicationOf(
       add: (total: number, value: Value) => add(step, total, value),
       value: number,
     };
-    const time = step.hasPayloadTime ? { timestamp: payloadTime } : undefined;
+    // A time in the payload can be ahead of the record's random timestamp.
+    const time = step.hasPayloadTime ? { timestamp: payloadTime, maxAheadMs: 60_000 } : undefined;
     switch (step.kind) {
       case "stream":
         return withoutEnd(topology.stream(topic(name, numbers), time));

@@ -35,7 +35,7 @@ export function source(step: SourceStep, naming: Naming, input: () => BatchInput
         const { record, refusal } = entry;
         if (record.topic !== topic || lane instanceof HeldLane) continue;
         const { headers, value: bytes } = record;
-        const timestamp = from.isRepartition ? record.timestamp : entry.timeMs;
+        const timestamp = from.isRepartition ? record.timestamp : (entry.ownMs ?? entry.timeMs);
         if (refusal !== undefined && refusal.reason !== "failed") {
           if (refusal.reason !== "redriven")
             batch.drop({ id: null, input: index, isTimed: false, timestamp }, refusal.reason);

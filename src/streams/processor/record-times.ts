@@ -48,7 +48,7 @@ export function* timedEntries(
         const clock = nowMs < wallMs ? "the record's own timestamp" : "the clock";
         const why = `its time ${timeMs} is ${timeMs - nowMs} ms ahead of ${clock}, and maxAheadMs is ${maxAheadMs}`;
         entries.push(refused(record, { reason: "wrong-time", why }));
-      } else entries.push({ record, timeMs });
+      } else entries.push(timeMs > nowMs ? { record, timeMs, clockMs: nowMs } : { record, timeMs });
     } catch (error) {
       entries.push(refused(record, { reason: "failed", error }));
     }

@@ -434,9 +434,13 @@ export class TaskInputs implements Inputs {
     const { keepsOffsetOrder, writersOf } = this.#options;
     const writers = (): number =>
       this.#isOrdered ? (writersOf?.(topic) ?? tasksOf(this.#naming.topic(upstream!))) : 0;
-    const toleranceMs = (step.time.maxAheadMs ?? MAX_AHEAD_MS) + timing.graceMs(step);
+    const limits = {
+      maxAheadMs: step.time.maxAheadMs ?? MAX_AHEAD_MS,
+      graceMs: timing.graceMs(step),
+      expectsFuture: step.time.maxAheadMs !== undefined,
+    };
     const jumps =
-      !upstream && timing.usesTime(step) ? new Jumps(toleranceMs, clockMs, binaryOf) : undefined;
+      !upstream && timing.usesTime(step) ? new Jumps(limits, clockMs, binaryOf) : undefined;
     const input = upstream
       ? new RepartitionInput(topic, { writers, keepsOffsetOrder, heldBytes, offset, saved })
       : new TopicInput(

@@ -86,9 +86,10 @@ export class Timing {
   }
 
   /** The longest that a step which follows this source's time accepts a record that is out of order. */
-  graceMs(source: Step): number {
+  graceMs(source: Step): number | undefined {
     const own = this.#steps.filter((each) => this.timelineOf(each) === this.timelineOf(source));
-    return Math.max(0, ...own.map(({ graceMs = 0 }) => graceMs));
+    const graces = own.flatMap(({ graceMs }) => graceMs ?? []);
+    return graces.length === 0 ? undefined : Math.max(...graces);
   }
 
   /** Whether a source's time only orders its records among those of other partitions or topics. */

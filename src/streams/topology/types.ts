@@ -175,7 +175,7 @@ export type SourcePartitioner = "murmur2" | "crc32" | PartitionerFunction;
 export interface SourceOptions<Key, Value> {
   /** Returns a record's event time, in whole ms since the Unix epoch. A tombstone's value is null. Default: its timestamp. */
   readonly timestamp?: ((value: Value, info: RecordInfo<Key | null>) => number) | undefined;
-  /** A time is wrong if it is further ahead of the clock, or of its record's own timestamp. Default 60,000. */
+  /** A time is wrong if it is further ahead of the clock, or of its record's own timestamp. Default 60,000. Set it if times in the future are right, and must move event time. */
   readonly maxAheadMs?: number | undefined;
   /** A time is wrong if it is further behind the newest time in its topic. Default: ten years. */
   readonly maxBehindMs?: number | undefined;

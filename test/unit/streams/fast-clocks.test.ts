@@ -1,4 +1,4 @@
-/** Clocks that were ahead long ago, which the wall clock no longer shows. */
+/** Clocks that are a little ahead, or were ahead long ago, which the wall clock no longer shows. */
 import { expect, test } from "vitest";
 import { codecs, TestDriver, Topology, topic } from "../../../src/streams/topology/index.ts";
 
@@ -59,3 +59,56 @@ test("disorder within the grace is no wrong time", async () => {
   const records = reports(10, { ahead: FAST_MS, a: 0, b: 0 });
   expect(await replay(records, FAST_MS)).toEqual({ counted: 30, kept: {} });
 });
+
+test.each([6_000, 30_000, 63_000])(
+  "a backlog's clock that is %i ms fast harms nobody",
+  async (fast) => {
+    const records = reports(600, { fast, a: 0, b: 0, c: 0 });
+    expect(await replay(records)).toEqual({ counted: 2_400, kept: {} });
+  },
+);
+
+test("clocks that are all 30 s fast keep their order in a join", async () => {
+  const rows = topic("rows", { key: input.key, value: input.value });
+  const timing = { timestamp: (atMs) => atMs };
+  const topology = new Topology();
+  const joined = topology.stream(input, timing).join(topology.table(rows, timing), (_, row) => row);
+  joined.to(output);
+  joined.window({ sizeMs: 10_000, graceMs: 0 }).count("n");
+  const driver = new TestDriver(topology);
+  const at = (ms) => ({ key: "a", value: START_MS + 30_000 + ms, timestamp: START_MS });
+  await driver.pause();
+  await driver.send(input, [at(1), at(3)]);
+  await driver.send(rows, [at(0), at(2), at(4)]);
+  await driver.resume();
+  expect((await driver.read(output)).map(({ value }) => value)).toEqual([at(0).value, at(2).value]);
+});
+
+test.each([false, true])(
+  "a live clock that is 30 s fast harms nobody (keyBy: %s)",
+  async (moves) => {
+    const topology = new Topology();
+    const stream = topology.stream(input, { timestamp: (atMs) => atMs });
+    (moves
+      ? stream.keyBy("same", (_, { key }) => key, { key: input.key, value: input.value })
+      : stream
+    )
+      .window({ sizeMs: 10_000, graceMs: 5_000 })
+      .count("n")
+      .final()
+      .to(output);
+    const driver = new TestDriver(topology);
+    for (let timestamp = START_MS; timestamp < START_MS + 60_000; timestamp += 1_000) {
+      await driver.send(input, { key: "right", value: timestamp, timestamp });
+      await driver.send(input, { key: "fast", value: timestamp + 30_000, timestamp });
+    }
+    const windows = (await driver.read(output)).map(
+      ({ key, value }) => `${key} ${value.startMs - START_MS} ${value.value}`,
+    );
+    expect(driver.kept).toEqual([]);
+    expect(windows.toSorted((one, other) => one.localeCompare(other))).toEqual([
+      ...[30_000, 40_000].map((startMs) => `fast ${startMs} 10`),
+      ...[0, 10_000, 20_000, 30_000, 40_000].map((startMs) => `right ${startMs} 10`),
+    ]);
+  },
+);

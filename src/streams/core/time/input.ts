@@ -18,6 +18,10 @@ export interface Entry {
   readonly record: InputRecord;
   /** Decides the record's place in the merge. */
   readonly timeMs: number;
+  /** The clock by which the record was judged, if its time is ahead of that. */
+  readonly clockMs?: number;
+  /** The record's own time, if that is too far ahead to move event time. */
+  readonly ownMs?: number;
   /** Why no step gets the record. It then has no time. */
   readonly refusal?: Refusal;
 }

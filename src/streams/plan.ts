@@ -95,6 +95,8 @@ export interface ProcessorOptions {
    * up. It is asked only for very old records. Default: the task's own partition decides.
    */
   readonly newestMs?: (topic: string, newestOf: NewestOf) => number | Promise<number> | undefined;
+  /** Whether the application's topic for kept records has this id. Default: true. */
+  readonly isKeptTopic?: ((topicId: string) => boolean | Promise<boolean>) | undefined;
   readonly state: StateReader;
   /** Looks up record values by record keys in one of `globalTopics`. */
   readGlobal(

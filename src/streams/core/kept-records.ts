@@ -12,6 +12,8 @@ export const PARTLY_PROCESSED_HEADER = "ottla.dlq.partly.processed";
 export const KEY_PARTITION_HEADER = "ottla.dlq.key.partition";
 /** On a record that was sent back: the `applicationId` that kept it. Other applications have seen it, and skip it. */
 export const REDRIVEN_FOR_HEADER = "ottla.dlq.redriven.for";
+/** On a record that was sent back: the id of the kept topic. A reset deletes that topic, and the original is read again. */
+export const REDRIVEN_FROM_HEADER = "ottla.dlq.redriven.from";
 
 /** The application creates the topic for its first kept record. */
 export const KEPT_TOPIC = {

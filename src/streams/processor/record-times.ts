@@ -1,9 +1,10 @@
 /** Finds the event time of an input topic's records, which the merge needs before any step runs. */
 
 import { describeValue } from "../../client/arguments.ts";
-import { REDRIVEN_FOR_HEADER } from "../core/kept-records.ts";
+import { REDRIVEN_FOR_HEADER, REDRIVEN_FROM_HEADER } from "../core/kept-records.ts";
 import type { Steps } from "../core/operator.ts";
 import { type Entry, type InputRecord, NO_TIME, refused } from "../core/time/input.ts";
+import type { ProcessorOptions } from "../plan.ts";
 import { binaryOf } from "./formats.ts";
 import type { SourceTime } from "./graph.ts";
 import type { Formats } from "./naming.ts";
@@ -20,13 +21,13 @@ export function* timedEntries(
   { maxAheadMs = MAX_AHEAD_MS, timestamp: extract }: SourceTime,
   formats: Formats,
   wallMs: number,
-  applicationId: string,
+  reader: Reader,
   slice?: TimeSlice,
 ): Steps<Entry[]> {
   const entries: Entry[] = [];
   for (const record of records) {
     if (slice?.admits(record) === false) break;
-    if (record.headers.length > 0 && isRedrivenForAnother(record, applicationId)) {
+    if (record.headers.length > 0 && (yield* isRedrivenForAnother(record, reader))) {
       entries.push(refused(record, { reason: "redriven" }));
       continue;
     }
@@ -74,7 +75,19 @@ export function refuseOld(entries: Entry[], newestMs: number, maxBehindMs: numbe
   }
 }
 
-function isRedrivenForAnother({ headers }: InputRecord, applicationId: string): boolean {
+interface Reader extends Pick<ProcessorOptions, "isKeptTopic"> {
+  readonly applicationId: string;
+}
+
+/** An application that was reset since the redrive counts as another, because it has read the original again. */
+function* isRedrivenForAnother(
+  { headers }: InputRecord,
+  { applicationId, isKeptTopic }: Reader,
+): Steps<boolean> {
   const header = headers.findLast(({ key }) => key === REDRIVEN_FOR_HEADER);
-  return header !== undefined && String(header.value) !== applicationId;
+  if (header === undefined) return false;
+  if (String(header.value) !== applicationId) return true;
+  const from = headers.findLast(({ key }) => key === REDRIVEN_FROM_HEADER);
+  if (from === undefined || isKeptTopic === undefined) return false;
+  return !(yield isKeptTopic(String(from.value)));
 }

@@ -21,11 +21,13 @@ import type { Settings } from "./options.ts";
 /** The most that the cause adds to a record. */
 const CAUSE = { bytes: 8 * 1024, headers: 16 } as const;
 const LIMIT_CONFIGS = { "max.message.bytes": LIMITS.batchBytes } as const;
+const KNOWN_IDS_COUNT = 1_000;
 
 export class RecordKeeper {
   readonly #clients: Clients;
   readonly #settings: Settings;
   readonly #topic: string;
+  readonly #knownIds = new Map<string, boolean>();
 
   constructor(clients: Clients, settings: Settings) {
     this.#clients = clients;
@@ -44,6 +46,11 @@ export class RecordKeeper {
       if (limitMs === undefined) throw thrown;
       await this.#create(limitMs, signal);
     }
+  }
+
+  /** The id comes from a redriven record, which is newer than that topic, so the first answer is final. */
+  hasId(topicId: string, signal: AbortSignal): boolean | Promise<boolean> {
+    return this.#knownIds.get(topicId) ?? this.#lookUp(topicId, signal);
   }
 
   send(drops: readonly Drop[], output: Output): Promise<unknown> {
@@ -65,6 +72,15 @@ export class RecordKeeper {
     if (cause?.code !== "TOPIC_AUTHORIZATION_FAILED") return thrown;
     const message = `cannot keep a record that the application could not use: ${cause.message}; it needs the ACLs Create and Write on the topic ${this.#topic}`;
     return new OttlaError(cause.code, message, { cause });
+  }
+
+  async #lookUp(topicId: string, signal: AbortSignal): Promise<boolean> {
+    const clients = this.#clients;
+    const found = await clients.retrying(signal, () => clients.findExpected(this.#topic, signal));
+    const isCurrent = found?.id === topicId;
+    if (this.#knownIds.size >= KNOWN_IDS_COUNT) this.#knownIds.clear();
+    this.#knownIds.set(topicId, isCurrent);
+    return isCurrent;
   }
 
   async #create(retentionMs: number, signal: AbortSignal): Promise<void> {

@@ -530,6 +530,7 @@ export class Task {
       keepsOffsetOrder: this.#parts.hasOldPeer,
       committed: this.#noted,
       newestMs: (topic, newestOf) => this.#parts.newest.of(topic, newestOf, signal),
+      isKeptTopic: (topicId) => this.#parts.keeper.hasId(topicId, signal),
       heldBytes: heldBytesOf(
         feed.driver.core.states().filter(({ topic }) => topic.endsWith("-repartition")).length,
       ),

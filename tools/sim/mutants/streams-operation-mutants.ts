@@ -84,4 +84,12 @@ export const STREAMS_OPERATION_MUTANTS: readonly Mutant[] = [
     scenario: "streams-redrive-to-a-table",
     seeds: "cluster",
   },
+  {
+    name: "streams-uses-a-copy-from-before-a-reset",
+    file: "src/streams/runtime/record-keeper.ts",
+    find: "found?.id === topicId",
+    replace: "found !== undefined",
+    scenario: "streams-redrive-then-reset",
+    seeds: "cluster",
+  },
 ];

@@ -8,7 +8,7 @@ import { Producer, type ProducerRecord } from "../../../client/producer/producer
 import { count } from "../../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { type KeptReason, REDRIVEN_FOR_HEADER } from "../../core/kept-records.ts";
+import { type KeptReason, REDRIVEN_FOR_HEADER, REDRIVEN_FROM_HEADER } from "../../core/kept-records.ts";
 import type { KeptMarks, StoredMarks } from "../core/kept-marks.ts";
 import { readGroup } from "./application-list.ts";
 import {
@@ -257,7 +257,7 @@ class Change {
     const transaction = producer.transaction((tx) => {
       if (request.action === "redrive") {
         for (const entry of chosen)
-          void tx.send(originalOf(entry, applicationId)).catch(() => undefined);
+          void tx.send(originalOf(entry, applicationId, log.topic.id)).catch(() => undefined);
       }
       const offsets = [{ topic: log.topic.name, partition: 0, ...stored }];
       tx.sendOffsets(offsets, { groupId: marksGroupOf(applicationId) });
@@ -319,7 +319,7 @@ class Change {
   }
 }
 
-function originalOf({ partition, record }: Entry, applicationId: string): ProducerRecord {
+function originalOf({ partition, record }: Entry, applicationId: string, keptTopicId: string): ProducerRecord {
   const { headers, key, source, timestamp, value } = record;
   return {
     topic: source?.topic ?? "",
@@ -327,7 +327,7 @@ function originalOf({ partition, record }: Entry, applicationId: string): Produc
     key,
     value,
     timestamp: timestamp ?? undefined,
-    headers: [...headers, { key: REDRIVEN_FOR_HEADER, value: applicationId }],
+    headers: [...headers, { key: REDRIVEN_FOR_HEADER, value: applicationId }, { key: REDRIVEN_FROM_HEADER, value: keptTopicId }],
   };
 }
 

@@ -10,17 +10,20 @@ import {
   keptRecords,
   listApplications,
   redriveKeptRecords,
+  resetApplication,
   Topology,
 } from "../../../../src/streams/index.ts";
 import { type Kept, keep } from "../../../support/kept-records.ts";
 import type { Scenario } from "../scenario.ts";
-import { numbers, type Stage, streamsScenario } from "./stage.ts";
+import { numbers, type Stage, SUM, streamsScenario } from "./stage.ts";
 
 const KEPT = "app-streams.kept";
 const LEDGER = "app-streams.ledger";
 
 const of = ({ options }: Stage) => ({ ...options, applicationId: "app" });
 const describe = (stage: Stage) => describeApplication(of(stage));
+
+const keptCount = async (stage: Stage) => (await keptRecords(of(stage))).records.length;
 
 async function offsetOf(
   { admin }: Stage,
@@ -213,8 +216,8 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
           ])
           .sort((left, right) => Number(left[0]) - Number(right[0]));
       await stage.until(shown, [
-        ["0", other, timestamp, 2, "t", "app"],
-        ["2", own, timestamp, 2, "t", "app"],
+        ["0", other, timestamp, 3, "t", "app"],
+        ["2", own, timestamp, 3, "t", "app"],
       ]);
       assert.equal(await offsetOf(stage, KEPT, "beginning"), 1);
       const page = await keptRecords({ ...of(stage), limit: 2 });
@@ -332,6 +335,42 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       assert.equal(outcome, "refused");
       assert.match(problems.join(), /in is compacted/);
       assert.equal(await offsetOf(stage, "in", "end"), 1);
+    },
+  ),
+
+  streamsScenario(
+    "redrive-then-reset",
+    "a redriven record counts once after a restart, and once after each reset",
+    async (stage) => {
+      await stage.create(1, "in", "rates");
+      const summing = (): Topology => {
+        const topology = new Topology();
+        const rates = topology.table(numbers("rates"), { timestamp: () => 0 });
+        const joined = topology.stream(numbers("in")).join(rates, (amount) => amount);
+        joined.aggregate("sums", SUM).toStream().to(numbers("out"));
+        return topology;
+      };
+      let running = stage.start("one", summing());
+      await stage.send("in", "a", 10);
+      await stage.watchKept();
+      await stage.until(() => keptCount(stage), 1);
+      await running.app.close();
+      await stage.send("rates", "a", 1);
+      assert.equal((await redriveKeptRecords({ ...of(stage), records: "all" })).count, 1);
+      running = stage.start("one", summing());
+      await stage.outputIs(10);
+
+      for (const sum of [11, 12]) {
+        await running.app.close();
+        await stage.until(async () => (await describe(stage)).state, "stopped", 60_000);
+        await resetApplication(of(stage));
+        // The second time, a new kept topic exists when the copy is read.
+        if (sum === 12) await keep(stage.options, "app", many(1));
+        await stage.send("in", "a", 1);
+        running = stage.start("one", summing());
+        await stage.until(() => stage.output.at(-1), sum);
+      }
+      assert.deepEqual(stage.output, [10, 10, 11, 10, 11, 12]);
     },
   ),
 ];

@@ -8,6 +8,8 @@ export type KeptReason = (typeof KEPT_REASONS)[number];
 
 /** On a kept record that other steps have processed. They would process it again if it were sent back. */
 export const PARTLY_PROCESSED_HEADER = "ottla.dlq.partly.processed";
+/** On a record of a topic that is read as a table. It would replace a newer row if it were sent back. */
+export const TABLE_ROW_HEADER = "ottla.dlq.table.row";
 /** On a record in the wrong partition: the one that its source's partitioner picks. */
 export const KEY_PARTITION_HEADER = "ottla.dlq.key.partition";
 /** On a record that was sent back: the `applicationId` that kept it. Other applications have seen it, and skip it. */

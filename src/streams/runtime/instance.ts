@@ -122,7 +122,7 @@ export class Instance {
       },
       batchSizes: new Map(),
       limits: new RecordLimits(clients.environment, settings.compressionType),
-      keeper: new RecordKeeper(clients, settings),
+      keeper: new RecordKeeper(clients, settings, plan),
       newest: new NewestTimes(
         clients,
         (topic) => this.#seenMs(topic),

@@ -12,8 +12,9 @@ import {
   KEY_PARTITION_HEADER,
   keptTopicOf,
   PARTLY_PROCESSED_HEADER,
+  TABLE_ROW_HEADER,
 } from "../core/kept-records.ts";
-import type { Drop } from "../plan.ts";
+import type { Drop, Plan } from "../plan.ts";
 import type { Clients } from "./clients.ts";
 import { QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Settings } from "./options.ts";
@@ -27,12 +28,15 @@ export class RecordKeeper {
   readonly #clients: Clients;
   readonly #settings: Settings;
   readonly #topic: string;
+  readonly #tableTopics: ReadonlySet<string>;
   readonly #knownIds = new Map<string, boolean>();
 
-  constructor(clients: Clients, settings: Settings) {
+  constructor(clients: Clients, settings: Settings, { globalTopics, lineage }: Plan) {
     this.#clients = clients;
     this.#settings = settings;
     this.#topic = keptTopicOf(settings.applicationId);
+    const tables = [...lineage.origins.values()].filter((origin) => origin.type === "topic");
+    this.#tableTopics = new Set([...globalTopics, ...tables.map(({ topic }) => topic)]);
   }
 
   /** Call it once in each transaction that keeps records, because anyone may have deleted the topic. */
@@ -112,6 +116,7 @@ export class RecordKeeper {
     const letter = deadLetterOf(this.#topic, kept, { group, error, attempts: 1 });
     const all = [...(letter.headers as { key: string; value: string }[])];
     if (isPartlyProcessed) all.push({ key: PARTLY_PROCESSED_HEADER, value: "true" });
+    if (this.#tableTopics.has(kept.topic)) all.push({ key: TABLE_ROW_HEADER, value: "true" });
     if (keyPartition !== undefined)
       all.push({ key: KEY_PARTITION_HEADER, value: `${keyPartition}` });
     return { ...letter, headers: all };

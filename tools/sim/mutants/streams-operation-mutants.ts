@@ -92,4 +92,12 @@ export const STREAMS_OPERATION_MUTANTS: readonly Mutant[] = [
     scenario: "streams-redrive-then-reset",
     seeds: "cluster",
   },
+  {
+    name: "streams-redrives-a-row-of-a-table",
+    file: "src/streams/runtime/admin/kept-change.ts",
+    find: "if (isTableRow)",
+    replace: "if (false)",
+    scenario: "streams-redrive-to-an-uncompacted-table",
+    seeds: "cluster",
+  },
 ];

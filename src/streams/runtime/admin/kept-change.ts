@@ -212,12 +212,13 @@ class Change {
     );
   }
 
-  #obstacle({ partition, record }: Entry): string | undefined {
+  #obstacle({ isTableRow, partition, record }: Entry): string | undefined {
     const { partlyProcessed, source, timestamp } = record;
     const { applicationId, request } = this.#parts;
     if (request.action === "discard") return undefined;
     if (source === null)
       return "the result of a timer or a window has no topic to return to, and can only be discarded";
+    if (isTableRow) return `their topic is read as a table, so ${REPLACES_NEWER}`;
     if (partlyProcessed && request.partlyProcessed !== true)
       return "other steps have processed them, and would count them twice; the option --partly-processed (partlyProcessed) accepts that";
     const { topic } = source;

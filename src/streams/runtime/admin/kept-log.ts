@@ -8,6 +8,7 @@ import {
   type KeptReason,
   keptTopicOf,
   PARTLY_PROCESSED_HEADER,
+  TABLE_ROW_HEADER,
 } from "../../core/kept-records.ts";
 import { unlessNoGroup } from "../clients.ts";
 import { KeptMarks, type Markable, type StoredMarks } from "../core/kept-marks.ts";
@@ -32,6 +33,7 @@ export interface Entry extends Markable {
   readonly bytes: number;
   /** Where a redrive writes it. */
   readonly partition: number;
+  readonly isTableRow: boolean;
 }
 
 export interface PageRequest<Shown> {
@@ -185,11 +187,13 @@ function entryOf(raw: RawRecord): Entry {
     value,
     headers: headers.filter((header) => !header.key.startsWith(HEADER)),
   };
+  const isTableRow = headerText(raw, TABLE_ROW_HEADER) !== undefined;
   const suffix = record.source === null ? "/result" : record.partlyProcessed ? "/partly" : "";
+  const kind = record.reason + (isTableRow ? "/row" : suffix);
   const bytes = [key, value, ...headers.map((header) => header.value)].reduce(
     (sum, each) => sum + (each?.length ?? 0),
     0,
   );
   const partition = Number(headerText(raw, KEY_PARTITION_HEADER) ?? number("partition"));
-  return { offset, kind: record.reason + suffix, record, bytes, partition };
+  return { offset, kind, record, bytes, partition, isTableRow };
 }

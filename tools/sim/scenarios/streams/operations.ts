@@ -373,4 +373,25 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       assert.deepEqual(stage.output, [10, 10, 11, 10, 11, 12]);
     },
   ),
+
+  streamsScenario(
+    "redrive-to-an-uncompacted-table",
+    "a redrive neither replaces a newer row nor revives a deleted one",
+    async (stage) => {
+      await stage.create(1, "in");
+      const topology = new Topology();
+      const timestamp = (value: number | null): number => (value === 666 ? -1 : 0);
+      topology.table(numbers("in"), { timestamp }).toStream().to(numbers("out"));
+      for (const key of ["a", "b"]) await stage.send("in", key, 666);
+      await stage.send("in", "b", null);
+      await stage.send("in", "a", 1);
+      stage.start("one", topology);
+      await stage.until(() => stage.output.at(-1), 1);
+      await stage.until(() => keptCount(stage), 2);
+      const { outcome, problems } = await redriveKeptRecords({ ...of(stage), records: "all" });
+      assert.match(`${outcome} ${problems}`, /^refused Left 2 records .* is read as a table/);
+      assert.equal(await offsetOf(stage, "in", "end"), 4);
+      assert.equal((await discardKeptRecords({ ...of(stage), records: "all" })).count, 2);
+    },
+  ),
 ];

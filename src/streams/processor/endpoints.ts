@@ -8,9 +8,11 @@ import type { Operator, Steps } from "../core/operator.ts";
 import type { Taken } from "../core/time/input-merge.ts";
 import type { Stamp } from "../core/time/stamps.ts";
 import type { OutputRecord, RecordLimit } from "../plan.ts";
-import { binaryOf, bytesOf } from "./formats.ts";
+import { explain, isSetupError, unreadableRepartition } from "./failures.ts";
+import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import { type GraphTopic, isTableSource, type SourceStep } from "./graph.ts";
-import type { Naming } from "./naming.ts";
+import { internalCodec } from "./internal-codec.ts";
+import type { Formats, Naming } from "./naming.ts";
 
 /** For one UTF-16 code unit. */
 const MAX_UTF8_BYTES = 3;
@@ -55,7 +57,8 @@ export function source(step: SourceStep, naming: Naming, input: () => BatchInput
           const payload = isTable && value !== null ? { value, data: binaryOf(bytes!) } : value;
           batch.emitInput({ input: index, positionMs }, { id, key }, payload, timestamp);
         } catch (error) {
-          batch.fail({ input: index, isTimed: false }, error);
+          const cause = from.isRepartition ? unreadableRepartition(from.name, record, error) : error;
+          batch.fail({ input: index, isTimed: false }, cause);
         }
       }
     },
@@ -71,6 +74,8 @@ export function sink(
 ): Operator {
   const topic = naming.topic(to);
   const formats = naming.topicFormats(to);
+  const isPlain = formats.value.isPlain && new TopicFormat(internalCodec(to.key), topic).isPlain;
+  const readsBack = to.isRepartition === true && !isPlain;
   return {
     *run(batch, [events = []]): Steps {
       const maxTimestamp = limit?.maxTimestamp ?? Infinity;
@@ -91,6 +96,7 @@ export function sink(
               stamp ? STAMP_BYTES : 0,
             );
           }
+          if (readsBack) yield* readBack(to.name, record, formats);
           batch.emit(event, record);
         } catch (error) {
           batch.fail(event, error);
@@ -98,6 +104,16 @@ export function sink(
       }
     },
   };
+}
+
+/** An unreadable record stops the reader of a `keyBy`, so it must fail before it is written. */
+function* readBack(keyBy: string, { key, value }: OutputRecord, formats: Formats): Steps {
+  try {
+    if (key !== null) yield formats.key.decode(binaryOf(key));
+    if (value !== null) yield formats.value.decode(binaryOf(value));
+  } catch (error) {
+    throw isSetupError(error) ? error : explain(`keyBy "${keyBy}" could not read it back`, error);
+  }
 }
 
 export function lengthOf({ key, value }: OutputRecord): number {

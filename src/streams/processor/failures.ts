@@ -33,6 +33,13 @@ export function unreadableState(store: string, part: string, id: Binary, cause: 
   return new UnreadableState("INVALID_RECORD", message, { cause, field: "topology" });
 }
 
+/** As `unreadableState`, for a record that the application has written to the topic of a `keyBy`. */
+export function unreadableRepartition(keyBy: string, record: InputRecord, cause: unknown): unknown {
+  if (isSetupError(cause)) return cause;
+  const message = `keyBy "${keyBy}" cannot read ${recordName(record)}, which the application wrote: ${toOttlaError(cause).message}; deploy a codec that also reads the stored form, or reset the application`;
+  return new UnreadableState("INVALID_RECORD", message, { cause, field: "topology" });
+}
+
 export function explain(context: string, cause: unknown): OttlaError {
   return new OttlaError("INVALID_RECORD", `${context}: ${toOttlaError(cause).message}`, { cause });
 }

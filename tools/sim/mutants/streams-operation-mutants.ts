@@ -100,4 +100,20 @@ export const STREAMS_OPERATION_MUTANTS: readonly Mutant[] = [
     scenario: "streams-redrive-to-an-uncompacted-table",
     seeds: "cluster",
   },
+  {
+    name: "streams-rejects-its-own-repartition-record",
+    file: "src/streams/processor/endpoints.ts",
+    find: "isTimed: false }, cause)",
+    replace: "isTimed: false }, error)",
+    scenario: "streams-unreadable-repartition",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-writes-an-unreadable-repartition-record",
+    file: "src/streams/processor/endpoints.ts",
+    find: "if (readsBack)",
+    replace: "if (false)",
+    scenario: "streams-unreadable-repartition",
+    seeds: "cluster",
+  },
 ];

@@ -5,6 +5,7 @@ import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { partitionOfKey } from "../../../../src/core/base/murmur2.ts";
 import { REDRIVEN_FOR_HEADER } from "../../../../src/streams/core/kept-records.ts";
 import {
+  codecs,
   describeApplication,
   discardKeptRecords,
   keptRecords,
@@ -392,6 +393,36 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       assert.match(`${outcome} ${problems}`, /^refused Left 2 records .* is read as a table/);
       assert.equal(await offsetOf(stage, "in", "end"), 4);
       assert.equal((await discardKeptRecords({ ...of(stage), records: "all" })).count, 2);
+    },
+  ),
+
+  streamsScenario(
+    "unreadable-repartition",
+    "a keyBy rejects what it could not read back, and stops at what another codec wrote",
+    async (stage) => {
+      await stage.create(1, "in", "dead");
+      const start = (refused: number) => {
+        const value = codecs.of<number>(String, (bytes) => {
+          if (Number(String(bytes)) === refused) throw new Error("refused");
+          return Number(String(bytes));
+        });
+        const topology = new Topology();
+        const keyed = topology.stream(numbers("in")).keyBy("all", () => "a", { key: codecs.string, value });
+        keyed.aggregate("sums", SUM).toStream().to(numbers("out"));
+        return stage.start("one", topology, { deadLetter: { topic: "dead" } });
+      };
+      const first = start(2);
+      for (const amount of [2, 1]) await stage.send("in", "a", amount);
+      await stage.outputIs(1);
+      await first.app.close();
+      const letters = await offsetOf(stage, "dead", "end");
+      assert.equal(letters, 2, "one dead letter and its transaction marker");
+
+      await stage.send("app-all-repartition", "a", 5);
+      await stage.stops(start(5), /keyBy "all" cannot read .* refused; deploy a codec that also/);
+      assert.equal(await offsetOf(stage, "dead", "end"), letters);
+      start(2);
+      await stage.until(() => stage.output, [1, 6], 90_000);
     },
   ),
 ];

@@ -27,6 +27,8 @@ export const KEPT_TOPIC = {
   },
 } as const;
 
+export const KEPT_SUFFIX = "-streams.kept";
+
 export function keptTopicOf(applicationId: string): string {
-  return `${applicationId}-streams.kept`;
+  return `${applicationId}${KEPT_SUFFIX}`;
 }

@@ -18,6 +18,7 @@ import type { Drop, Plan } from "../plan.ts";
 import type { Clients } from "./clients.ts";
 import { QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Settings } from "./options.ts";
+import type { ErasureLimits } from "./state/erasure-limits.ts";
 
 /** The most that the cause adds to a record. */
 const CAUSE = { bytes: 8 * 1024, headers: 16 } as const;
@@ -27,13 +28,15 @@ const KNOWN_IDS_COUNT = 1_000;
 export class RecordKeeper {
   readonly #clients: Clients;
   readonly #settings: Settings;
+  readonly #erasure: ErasureLimits;
   readonly #topic: string;
   readonly #tableTopics: ReadonlySet<string>;
   readonly #knownIds = new Map<string, boolean>();
 
-  constructor(clients: Clients, settings: Settings, { globalTopics, lineage }: Plan) {
+  constructor(clients: Clients, settings: Settings, { globalTopics, lineage }: Plan, erasure: ErasureLimits) {
     this.#clients = clients;
     this.#settings = settings;
+    this.#erasure = erasure;
     this.#topic = keptTopicOf(settings.applicationId);
     const tables = [...lineage.origins.values()].filter((origin) => origin.type === "topic");
     this.#tableTopics = new Set([...globalTopics, ...tables.map(({ topic }) => topic)]);
@@ -88,11 +91,12 @@ export class RecordKeeper {
   }
 
   async #create(retentionMs: number, signal: AbortSignal): Promise<void> {
+    const configs = { ...KEPT_TOPIC.configs, ...LIMIT_CONFIGS };
     const topic = {
       name: this.#topic,
       partitions: KEPT_TOPIC.partitions,
       replicationFactor: this.#settings.replicationFactor,
-      configs: { ...KEPT_TOPIC.configs, ...LIMIT_CONFIGS, "retention.ms": retentionMs },
+      configs: { ...configs, ...this.#erasure.configsOf(this.#topic), "retention.ms": retentionMs },
     };
     const call = { ifNotExists: true, signal, timeoutMs: QUESTION_TIMEOUT_MS };
     await this.#clients.admin.createTopics([topic], call);

@@ -5,6 +5,7 @@ import type { NewTopic, TopicDescription } from "../../client/admin/types.ts";
 import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
+import { keptTopicOf } from "../core/kept-records.ts";
 import type { StoreOrigin } from "../lineage.ts";
 import type { Plan, Subtopology } from "../plan.ts";
 import { countInstances, withFailovers } from "./admin/application.ts";
@@ -59,6 +60,7 @@ export class Topics {
   history: History;
   known = new KnownPartitions(new Map(), []);
   readonly kept: KeptTopics;
+  readonly erasure: ErasureLimits;
   readonly #clients: Clients;
   readonly #plan: Plan;
   readonly #settings: Settings;
@@ -66,7 +68,6 @@ export class Topics {
   readonly #sources: readonly string[];
   readonly #internal: readonly string[];
   readonly #ledger: Ledger;
-  readonly #erasure: ErasureLimits;
   readonly #ids = new Map<string, string>();
   /** The instance's signal. A task's own must not end a refresh that other tasks wait for. */
   #stop: AbortSignal | undefined;
@@ -79,7 +80,7 @@ export class Topics {
     const { applicationId } = settings;
     this.#ledger = new Ledger(clients, applicationId);
     this.history = { applicationId, entries: this.#ledger.entries, ids: this.#ids };
-    this.#erasure = new ErasureLimits(clients, plan.lineage);
+    this.erasure = new ErasureLimits(clients, plan.lineage);
     this.kept = new KeptTopics(clients, plan, this.history);
     this.#sources = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
     this.#internal = plan.subtopologies.flatMap(internalTopics);
@@ -181,7 +182,7 @@ export class Topics {
       await checkAdoption({ clients, applicationId, plan: this.#plan, signal, ...facts });
     }
     await this.#checkTables(existing, signal);
-    await this.#erasure.readInputs(signal);
+    await this.erasure.readInputs(signal);
     this.#reportFailover(offsets);
     this.#keepHolds();
     if (ledgerTopic !== undefined) await ledger.write(discarded, signal);
@@ -256,7 +257,7 @@ export class Topics {
 
   /** Rejects if a topic is gone, or no longer fits the state. */
   async check(signal: AbortSignal): Promise<void> {
-    await this.#erasure.readInputs(signal);
+    await this.erasure.readInputs(signal);
     await this.#checkLosses(await this.#checkTopics(signal), signal);
   }
 
@@ -292,10 +293,11 @@ export class Topics {
       }
       // A broker with older metadata may have answered.
       this.#changelogs.set(name, { ...topic, rewindEpoch: known.rewindEpoch });
-      await this.#erasure.limitChangelog(name, settings, signal);
+      await this.erasure.limitChangelog(name, settings, signal);
     }
     for (const name of this.#sources.filter((each) => this.#internal.includes(each)))
-      await this.#erasure.limitRepartition(name, signal);
+      await this.erasure.limitSegments(name, signal);
+    await this.erasure.limitSegments(keptTopicOf(this.#settings.applicationId), signal);
     await this.kept.report(signal);
     return found.filter(({ name }) => this.#internal.includes(name));
   }
@@ -467,7 +469,7 @@ export class Topics {
   #newTopic(name: string, partitions: number): NewTopic {
     const configs = {
       ...(this.#sources.includes(name) ? REPARTITION : CHANGELOG),
-      ...this.#erasure.configsOf(name),
+      ...this.erasure.configsOf(name),
     };
     return { name, partitions, replicationFactor: this.#settings.replicationFactor, configs };
   }

@@ -116,4 +116,12 @@ export const STREAMS_OPERATION_MUTANTS: readonly Mutant[] = [
     scenario: "streams-unreadable-repartition",
     seeds: "cluster",
   },
+  {
+    name: "streams-limits-only-the-segments-that-an-input-reaches",
+    file: "src/streams/runtime/state/erasure-limits.ts",
+    find: "if (isUncompacted(name))",
+    replace: "if (false)",
+    scenario: "streams-kept-erasure-limit",
+    seeds: "cluster",
+  },
 ];

@@ -1,5 +1,9 @@
-/** Gives each internal topic the smallest `max.compaction.lag.ms` of the compacted inputs that reach it. */
+/**
+ * Gives each changelog the smallest `max.compaction.lag.ms` of the compacted inputs that reach it.
+ * Repartition topics and the topic of kept records get the application's smallest as their `segment.ms`.
+ */
 import { toOttlaError } from "../../../core/model/errors.ts";
+import { KEPT_SUFFIX } from "../../core/kept-records.ts";
 import type { Lineage } from "../../lineage.ts";
 import type { Clients } from "../clients.ts";
 import { erasureLimitMs, MAX_LAG, type TopicSettings } from "../core/topic-settings.ts";
@@ -8,6 +12,10 @@ import { erasureLimitMs, MAX_LAG, type TopicSettings } from "../core/topic-setti
 const REFUSED_RETRY_MS = 300_000;
 const SEGMENT = "segment.ms";
 const MIN_LAG = "min.compaction.lag.ms";
+
+function isUncompacted(name: string): boolean {
+  return name.endsWith("-repartition") || name.endsWith(KEPT_SUFFIX);
+}
 
 export class ErasureLimits {
   readonly #clients: Clients;
@@ -37,9 +45,7 @@ export class ErasureLimits {
   configsOf(name: string): Record<string, number> {
     const limitMs = this.#wantedMs(name);
     if (limitMs === Infinity) return {};
-    return name.endsWith("-repartition")
-      ? { [SEGMENT]: limitMs }
-      : { [MAX_LAG]: limitMs, [MIN_LAG]: 0 };
+    return isUncompacted(name) ? { [SEGMENT]: limitMs } : { [MAX_LAG]: limitMs, [MIN_LAG]: 0 };
   }
 
   /** It never raises a limit: an operator may have set it, and the rows of earlier inputs are still there. */
@@ -49,13 +55,14 @@ export class ErasureLimits {
     if (wantedMs < ownMs) await this.#lower(name, MAX_LAG, signal);
   }
 
-  /** Processed records are deleted at once, but stay on the brokers' disks until their segment is closed. */
-  async limitRepartition(name: string, signal: AbortSignal): Promise<void> {
+  /** Deleted records stay on the brokers' disks until their segment is closed. The topic need not exist. */
+  async limitSegments(name: string, signal: AbortSignal): Promise<void> {
     const wantedMs = this.#wantedMs(name);
     if (wantedMs === Infinity) return;
     await this.#unlessRefused(
       `cannot read ${SEGMENT} of ${name}; grant DescribeConfigs on that topic`,
       async () => {
+        if ((await this.#clients.find(name, signal)) === undefined) return;
         const settings = await this.#clients.settingsOf(name, signal);
         if (wantedMs < Number(settings.get(SEGMENT))) await this.#lower(name, SEGMENT, signal);
       },
@@ -79,6 +86,8 @@ export class ErasureLimits {
   }
 
   #wantedMs(name: string): number {
+    if (isUncompacted(name))
+      return Math.min(...this.#inputsMs.values(), ...this.#clients.erasureLimitsMs.values());
     const inputs = this.#reachedBy.get(name) ?? [];
     return Math.min(...inputs.map((topic) => this.#inputsMs.get(topic) ?? Infinity));
   }

@@ -425,4 +425,35 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       await stage.until(() => stage.output, [1, 6], 90_000);
     },
   ),
+
+  streamsScenario(
+    "kept-erasure-limit",
+    "the kept topic and a repartition topic follow the smallest limit of the application",
+    async (stage) => {
+      const key = "max.compaction.lag.ms";
+      const configs = { "cleanup.policy": "compact", [key]: 60_000 };
+      await stage.admin.createTopics([{ name: "rates", partitions: 1, configs }]);
+      await stage.create(1, "in");
+      const topology = new Topology();
+      const { key: keyCodec, value } = numbers("in");
+      topology
+        .stream(numbers("in"))
+        .keyBy("all", () => "a", { key: keyCodec, value })
+        .join(topology.table(numbers("rates")), (amount) => amount)
+        .to(numbers("out"));
+      stage.start("one", topology);
+      await stage.send("in", "a", 1);
+      await stage.watchKept();
+      const limits = async () => {
+        const topics = [KEPT, "app-all-repartition"].map((name) => ({ type: "topic" as const, name }));
+        return (await stage.admin.describeConfigs(topics)).map(({ entries }) =>
+          Number(entries.find((each) => each.key === "segment.ms")?.value),
+        );
+      };
+      assert.deepEqual(await limits(), [60_000, 60_000]);
+      const changes = [{ key, operation: "set" as const, value: 20_000 }];
+      await stage.admin.alterConfigs([{ type: "topic", name: "rates", changes }], { confirm: true });
+      await stage.until(limits, [20_000, 20_000]);
+    },
+  ),
 ];

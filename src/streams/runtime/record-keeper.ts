@@ -15,6 +15,7 @@ import {
   TABLE_ROW_HEADER,
 } from "../core/kept-records.ts";
 import type { Drop, Plan } from "../plan.ts";
+import { recordName } from "../processor/failures.ts";
 import type { Clients } from "./clients.ts";
 import { QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Settings } from "./options.ts";
@@ -115,7 +116,9 @@ export class RecordKeeper {
       headers.length + CAUSE.headers <= RECORD_HEADERS_COUNT;
     // No topic takes more. The message says where the record is, and without a topic it cannot be sent back.
     const kept = fits ? record : { ...record, topic: "", key: null, value: null, headers: [] };
-    const error = { name: reason, message: fits ? message : `too large to copy: ${message}` };
+    // The headers name the origin, if there is one.
+    const detail = kept.topic === "" ? message : message.replace(recordName(record), "the record");
+    const error = { name: reason, message: fits ? detail : `too large to copy: ${detail}` };
     const group = this.#settings.applicationId;
     const letter = deadLetterOf(this.#topic, kept, { group, error, attempts: 1 });
     const all = [...(letter.headers as { key: string; value: string }[])];

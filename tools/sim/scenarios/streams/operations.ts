@@ -355,6 +355,9 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       await stage.send("in", "a", 10);
       await stage.watchKept();
       await stage.until(() => keptCount(stage), 1);
+      const [kept] = (await keptRecords(of(stage))).records;
+      assert.deepEqual(kept?.source, { topic: "in", partition: 0, offset: 0 });
+      assert.match(kept.message, /could not use the record: the table has no row/);
       await running.app.close();
       await stage.send("rates", "a", 1);
       assert.equal((await redriveKeptRecords({ ...of(stage), records: "all" })).count, 1);

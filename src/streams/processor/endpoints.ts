@@ -57,7 +57,9 @@ export function source(step: SourceStep, naming: Naming, input: () => BatchInput
           const payload = isTable && value !== null ? { value, data: binaryOf(bytes!) } : value;
           batch.emitInput({ input: index, positionMs }, { id, key }, payload, timestamp);
         } catch (error) {
-          const cause = from.isRepartition ? unreadableRepartition(from.name, record, error) : error;
+          const cause = from.isRepartition
+            ? unreadableRepartition(from.name, record, error)
+            : error;
           batch.fail({ input: index, isTimed: false }, cause);
         }
       }

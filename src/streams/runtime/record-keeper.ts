@@ -34,7 +34,12 @@ export class RecordKeeper {
   readonly #tableTopics: ReadonlySet<string>;
   readonly #knownIds = new Map<string, boolean>();
 
-  constructor(clients: Clients, settings: Settings, { globalTopics, lineage }: Plan, erasure: ErasureLimits) {
+  constructor(
+    clients: Clients,
+    settings: Settings,
+    { globalTopics, lineage }: Plan,
+    erasure: ErasureLimits,
+  ) {
     this.#clients = clients;
     this.#settings = settings;
     this.#erasure = erasure;

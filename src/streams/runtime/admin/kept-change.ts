@@ -8,7 +8,11 @@ import { Producer, type ProducerRecord } from "../../../client/producer/producer
 import { count } from "../../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { type KeptReason, REDRIVEN_FOR_HEADER, REDRIVEN_FROM_HEADER } from "../../core/kept-records.ts";
+import {
+  type KeptReason,
+  REDRIVEN_FOR_HEADER,
+  REDRIVEN_FROM_HEADER,
+} from "../../core/kept-records.ts";
 import type { KeptMarks, StoredMarks } from "../core/kept-marks.ts";
 import { readGroup } from "./application-list.ts";
 import {
@@ -320,7 +324,11 @@ class Change {
   }
 }
 
-function originalOf({ partition, record }: Entry, applicationId: string, keptTopicId: string): ProducerRecord {
+function originalOf(
+  { partition, record }: Entry,
+  applicationId: string,
+  keptTopicId: string,
+): ProducerRecord {
   const { headers, key, source, timestamp, value } = record;
   return {
     topic: source?.topic ?? "",
@@ -328,7 +336,11 @@ function originalOf({ partition, record }: Entry, applicationId: string, keptTop
     key,
     value,
     timestamp: timestamp ?? undefined,
-    headers: [...headers, { key: REDRIVEN_FOR_HEADER, value: applicationId }, { key: REDRIVEN_FROM_HEADER, value: keptTopicId }],
+    headers: [
+      ...headers,
+      { key: REDRIVEN_FOR_HEADER, value: applicationId },
+      { key: REDRIVEN_FROM_HEADER, value: keptTopicId },
+    ],
   };
 }
 

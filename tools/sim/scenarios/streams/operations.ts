@@ -410,7 +410,9 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
           return Number(String(bytes));
         });
         const topology = new Topology();
-        const keyed = topology.stream(numbers("in")).keyBy("all", () => "a", { key: codecs.string, value });
+        const keyed = topology
+          .stream(numbers("in"))
+          .keyBy("all", () => "a", { key: codecs.string, value });
         keyed.aggregate("sums", SUM).toStream().to(numbers("out"));
         return stage.start("one", topology, { deadLetter: { topic: "dead" } });
       };
@@ -448,14 +450,19 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
       await stage.send("in", "a", 1);
       await stage.watchKept();
       const limits = async () => {
-        const topics = [KEPT, "app-all-repartition"].map((name) => ({ type: "topic" as const, name }));
+        const topics = [KEPT, "app-all-repartition"].map((name) => ({
+          type: "topic" as const,
+          name,
+        }));
         return (await stage.admin.describeConfigs(topics)).map(({ entries }) =>
           Number(entries.find((each) => each.key === "segment.ms")?.value),
         );
       };
       assert.deepEqual(await limits(), [60_000, 60_000]);
       const changes = [{ key, operation: "set" as const, value: 20_000 }];
-      await stage.admin.alterConfigs([{ type: "topic", name: "rates", changes }], { confirm: true });
+      await stage.admin.alterConfigs([{ type: "topic", name: "rates", changes }], {
+        confirm: true,
+      });
       await stage.until(limits, [20_000, 20_000]);
     },
   ),

@@ -55,6 +55,7 @@ const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
     "migrating-from-kafka",
   ],
   "needs rolling restarts, as in tls.test.ts": ["security/migration"],
+  "needs a running application, as in streams-operations.test.ts": ["streams-operations"],
   "is followed by erasure.test.ts": ["erasure"],
   "is followed by recover.test.ts": ["disaster-recovery"],
   "is followed by replace-a-machine.test.ts": ["replace-a-machine"],

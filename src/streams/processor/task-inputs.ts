@@ -14,7 +14,7 @@ import type { AwaitedInput, Inputs, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
 import { binaryOf } from "./formats.ts";
 import { isTableSource, type LookupStep, type SourceStep, type Step } from "./graph.ts";
-import type { KeyPlacement } from "./key-placement.ts";
+import type { KeyPlacement, PlacementCheck } from "./key-placement.ts";
 import type { Naming } from "./naming.ts";
 import {
   isBefore,
@@ -60,7 +60,7 @@ export class TaskInputs implements Inputs {
   readonly #naming: Naming;
   readonly #timing: Timing;
   readonly #options: ProcessorOptions;
-  readonly #placement: KeyPlacement;
+  readonly #checkPlacement: PlacementCheck;
   readonly #isOrdered: boolean;
   readonly #clocks = new Map<string, TaskClock>();
   readonly #sources = new Map<string, TaskSource>();
@@ -79,7 +79,7 @@ export class TaskInputs implements Inputs {
     options: ProcessorOptions,
     placement: KeyPlacement,
   ) {
-    this.#placement = placement;
+    this.#checkPlacement = placement.forTask(options);
     this.#naming = naming;
     this.#timing = timing;
     this.#options = options;
@@ -403,7 +403,7 @@ export class TaskInputs implements Inputs {
   *#queue(input: TopicInput, entries: Entry[], wallMs: number): Steps<number> {
     const { topic } = input;
     const { jumps, maxBehindMs } = this.#sources.get(topic)!;
-    const { newestMs, tasksOf } = this.#options;
+    const { newestMs } = this.#options;
     // No time is too old unless it is that far behind the clock, so ordinary input asks nothing.
     if (maxBehindMs < wallMs && entries.some((entry) => isBefore(entry, wallMs - maxBehindMs))) {
       const othersMs = newestMs ? yield newestMs(topic, (last) => this.#newestOf(topic, last)) : 0;
@@ -411,7 +411,7 @@ export class TaskInputs implements Inputs {
       const knownMs = Math.max(othersMs as number, input.seenMs, newestOf(entries));
       refuseOld(entries, Math.min(knownMs, wallMs), maxBehindMs);
     }
-    this.#placement.check(topic, entries, tasksOf(topic));
+    yield* this.#checkPlacement(topic, entries);
     const { length } = entries;
     input.add(jumps?.judge(entries, false) ?? entries);
     return length;

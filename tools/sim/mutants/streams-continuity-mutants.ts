@@ -61,9 +61,25 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-ignores-the-partitioner",
     file: "src/streams/processor/key-placement.ts",
-    find: "other !== partition &&",
-    replace: "false &&",
+    find: "placement.#check(topic, entries, count, evidence);",
+    replace: "",
     scenario: "streams-other-partitioner",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-forgets-the-partitioner",
+    file: "src/streams/processor/key-placement.ts",
+    find: "offsetOf(name) > 0 ? topic.stores : []",
+    replace: "[]",
+    scenario: "streams-other-partitioner",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-forgets-the-well-placed-records",
+    file: "src/streams/processor/key-placement.ts",
+    find: "earlier.set(partition, offsetOf(name))",
+    replace: "earlier.set(partition, 0)",
+    scenario: "streams-kept-strays-after-restart",
     seeds: "cluster",
   },
   {

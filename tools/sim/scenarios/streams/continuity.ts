@@ -1,5 +1,6 @@
 /** Operations and deployments that would lose state or count records twice, and their remedies. */
 import assert from "node:assert/strict";
+import { crc32 } from "node:zlib";
 import {
   recoverApplication,
   recoverOffsets,
@@ -213,21 +214,20 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "other-partitioner",
-    "an aggregate takes any one partitioner, and stops at keys that two have placed",
+    "an aggregate takes any one partitioner, and stops at a second one, also after a restart",
     async (stage) => {
       await stage.create(2, "in");
+      const records = Array.from({ length: 40 }, (_, at) => ({ key: `c${at}`, value: "1" }));
       const one = stage.start("one");
-      const keys = [..."abcdefgh"];
-      const send = (partition: number) =>
-        stage.producer.sendBatch(
-          "in",
-          keys.map((key) => ({ key, value: "1", partition })),
-        );
-      await send(0);
-      await stage.until(() => stage.output.length, keys.length);
-      await send(1);
-      await stage.until(() => /in partitions 0 and 1/.test(String(one.error)), true);
-      assert.equal(stage.output.length, keys.length);
+      await stage.producer.sendBatch(
+        "in",
+        records.map((each) => ({ ...each, partition: crc32(each.key) % 2 })),
+      );
+      await stage.until(() => stage.output.length, records.length);
+      await one.app.close();
+      await stage.producer.sendBatch("in", records);
+      await stage.stops(stage.start("two"), /in feeds a store.*crc32.*murmur2_random/);
+      assert.equal(stage.output.filter((sum) => sum === 1).length, records.length);
     },
   ),
 

@@ -331,4 +331,25 @@ export const STREAMS_KEPT_SCENARIOS: readonly Scenario[] = [
       await stage.outputIs(7);
     },
   ),
+
+  streamsScenario(
+    "kept-strays-after-restart",
+    "the records before a restart count as well placed, so a few strays stop no join",
+    async (stage) => {
+      await create(stage, 3, "in", "rates");
+      const records = KEYS.map((each) => ({ key: each, value: "1" }));
+      await stage.producer.sendBatch("in", records);
+      const one = stage.start("one", joining("leftJoin"));
+      await stage.until(() => stage.output.length, KEYS.length);
+      await one.app.close();
+      const strays = records.filter((each) => partitionOfKey(each.key, 3) !== 0).slice(0, 3);
+      await stage.producer.sendBatch(
+        "in",
+        strays.map((each) => ({ ...each, partition: 0 })),
+      );
+      const two = stage.start("one", joining("leftJoin"));
+      await stage.until(() => two.app.status().records.droppedWrongPartition, 3);
+      assert.equal(two.error, undefined);
+    },
+  ),
 ];

@@ -179,7 +179,7 @@ export interface SourceOptions<Key, Value> {
   readonly maxAheadMs?: number | undefined;
   /** A time is wrong if it is further behind the newest time in its topic. Default: ten years. */
   readonly maxBehindMs?: number | undefined;
-  /** The partitioner that the topic is written with, for joins and queries. Default "murmur2". */
+  /** The partitioner that the topic is written with. Default: "murmur2" for a join, otherwise what its keys show. */
   readonly partitioner?: SourcePartitioner | undefined;
 }
 

@@ -181,13 +181,6 @@ test("a group that never acknowledges is reported at commit(), at close and at t
   await Readable.from(closing).take(5).toArray();
   await closing.close();
   expect(closing.warnings).toEqual([advice]);
-
-  await using full = await member("full", {}, "long");
-  let count = 0;
-  const reading = Readable.from(full).forEach(() => void count++);
-  await expect(reading).rejects.toMatchObject({ code: "MESSAGE_ABANDONED", message: advice });
-  expect(count).toBeLessThanOrEqual(10_000);
-  expect(full.warnings).toEqual([advice]);
 });
 
 test.each([

@@ -4,14 +4,16 @@
  */
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
+import type { ChangeSignal } from "../change-signal.ts";
 import type { AbandonedMessages } from "./abandoned.ts";
-import { type Delivered, Outstanding } from "./core/outstanding.ts";
+import { type Delivered, LIMIT_COUNT, Outstanding } from "./core/outstanding.ts";
 import { nameOf, type PartitionState } from "./core/partition-state.ts";
-import type { FailureParts } from "./failures.ts";
+import { type FailureParts, isAssigned } from "./failures.ts";
 import type { GroupDriver } from "./group/driver.ts";
 
 export interface AcknowledgementParts extends FailureParts {
   readonly abandoned: AbandonedMessages;
+  readonly change: ChangeSignal;
   readonly group: GroupDriver | undefined;
 }
 
@@ -21,16 +23,15 @@ export interface Holder {
   readonly end: () => unknown;
 }
 
-/** How many messages or full batches of a partition may be outstanding. */
-const LIMIT_COUNT = 10_000;
-/** How long the oldest message may wait without a report, before and after the first acknowledgement. */
+/**
+ * How long the oldest message may wait without a report, and a reader at the limit without an
+ * acknowledgement. It is longer after the first acknowledgement.
+ */
 const PATIENCE_MS = { first: 30_000, later: 300_000 } as const;
 const ADVICE =
   "call consumer.acknowledge(message) for each one that is processed or dropped, because reading marks nothing as processed in a stream, in a loop that a stream waits for, or with next(), as in a loop that was compiled for a target before ES2018";
 
 export class Acknowledgements {
-  /** Set for good once a loop or a handler has proved to go on before its message is processed. */
-  handedOn: OttlaError | undefined;
   readonly #parts: AcknowledgementParts;
   readonly #holders = new Set<Holder>();
   readonly #reported = new WeakSet<Outstanding>();
@@ -39,6 +40,8 @@ export class Acknowledgements {
   #hasPassedOffsets = false;
   /** The partition that has reached the limit. */
   #full: PartitionState | undefined;
+  /** When that happened, or when a message was last acknowledged, whichever is later. */
+  #progressMs = 0;
 
   constructor(parts: AcknowledgementParts) {
     this.#parts = parts;
@@ -52,31 +55,11 @@ export class Acknowledgements {
     state.outstanding.add(delivered, nowMs);
     holder.held.add(state.outstanding);
     this.#holders.add(holder);
-    if (this.#isFull(state)) this.#full = state;
-    if (this.#isOverdue(state, nowMs)) this.#report(state);
-  }
-
-  /**
-   * No check can see every reader behind a generator, but a late acknowledgement shows it. The consumer
-   * then takes back what it has not committed, and delivers nothing more.
-   */
-  checkInTime(state: PartitionState, offset: Offset): void {
-    if (this.handedOn !== undefined) throw this.handedOn;
-    const { from = 0, end = 0 } = state.passed ?? {};
-    // A stream that has failed may still acknowledge what a later loop has read again.
-    if (offset < from || offset >= end || state.outstanding !== undefined || !this.#isNeeded)
-      return;
-    const { deliveries, driver } = this.#parts;
-    // A keyed run reads ahead of its handlers.
-    if (offset >= (deliveries.processed(state)?.offset ?? 0)) return;
-    for (const each of driver.core.states()) {
-      if (each.passed === undefined) continue;
-      const committed = Math.min(each.committed ?? 0, each === state ? offset : Infinity);
-      each.takenBack = Math.max(each.passed.from, committed);
+    if (this.#isFull(state)) {
+      this.#full = state;
+      this.#progressMs = nowMs;
     }
-    const message = `${nameOf(state)} at offset ${offset}: the message was acknowledged after its loop or handler had gone on, so it could have been committed before it was processed; wait for each message there, or loop over Readable.from(consumer), which leaves every message to acknowledge`;
-    this.handedOn = new OttlaError("MESSAGE_ABANDONED", message);
-    throw this.handedOn;
+    if (this.#isOverdue(state, nowMs)) this.#report(state);
   }
 
   acknowledge(state: PartitionState, offsets: readonly Offset[]): void {
@@ -91,14 +74,19 @@ export class Acknowledgements {
   }
 
   finish({ end, from, state }: Pick<Delivered<PartitionState>, "state" | "from" | "end">): void {
-    const { cluster, driver, group } = this.#parts;
+    const { change, cluster, driver, group } = this.#parts;
     const { outstanding } = state;
     if (outstanding === undefined) return;
     this.#hasAcknowledged = true;
     const { size } = outstanding;
-    outstanding.acknowledge(from, end, cluster.nowMs());
-    // A stream that works through its buffers requests nothing meanwhile.
-    if (outstanding.size < size) group?.pulled();
+    const nowMs = cluster.nowMs();
+    outstanding.acknowledge(from, end, nowMs);
+    if (outstanding.size < size) {
+      this.#progressMs = nowMs;
+      // A stream that works through its buffers requests nothing meanwhile.
+      group?.pulled();
+    }
+    if (this.#full === state && !this.#isFull(state)) change.notify();
     const next = outstanding.skipTo(state);
     if (next === undefined || driver.core.state(state.topic, state.partition) !== state) return;
     driver.core.reposition(state, next.from, next.epochBefore);
@@ -124,13 +112,27 @@ export class Acknowledgements {
     }
   }
 
-  /** Throws instead of delivering more, if a partition is at the limit. */
-  checkLimit(): void {
+  /** Whether a reader must wait, because a partition is at the limit. Throws once acknowledgements have stopped. */
+  isAtLimit(nowMs: number): boolean {
     const state = this.#full;
+    if (state === undefined) return false;
     this.#full = undefined;
-    if (state === undefined || !this.#isFull(state)) return;
-    const limit = `The limit is ${LIMIT_COUNT} messages or batches; to hold more, set enableAutoCommit to false and commit yourself`;
-    throw new OttlaError("MESSAGE_ABANDONED", `${waitingText(state)}. ${limit}`);
+    if (!this.#isFull(state) || !isAssigned(this.#parts, state)) return false;
+    if (nowMs >= this.#givesUpAtMs) {
+      const limit = `The limit is ${LIMIT_COUNT} messages or batches; to hold more, set enableAutoCommit to false and commit yourself`;
+      throw new OttlaError("MESSAGE_ABANDONED", `${waitingText(state)}. ${limit}`);
+    }
+    this.#full = state;
+    return true;
+  }
+
+  /** Resolves when `isAtLimit` may have another result. */
+  async limitChanged(): Promise<void> {
+    const { change, cluster } = this.#parts;
+    const waitMs = Math.max(0, Math.ceil(this.#givesUpAtMs - cluster.nowMs()));
+    const timer = cluster.environment.timers.after(waitMs, () => change.notify());
+    await change.next;
+    timer.cancel();
   }
 
   /** A seek past a record that has failed a stream would also pass what the stream had buffered. */
@@ -176,6 +178,10 @@ export class Acknowledgements {
   /** Whether the group's commits depend on acknowledgements. */
   get #isNeeded(): boolean {
     return !this.#hasPassedOffsets && (this.#isAutoCommitting || this.#hasRequestedCommit);
+  }
+
+  get #givesUpAtMs(): number {
+    return this.#progressMs + (this.#hasAcknowledged ? PATIENCE_MS.later : PATIENCE_MS.first);
   }
 
   get #isAutoCommitting(): boolean {

@@ -38,6 +38,7 @@ import { ConsumerDriver } from "./driver.ts";
 import { GroupDriver } from "./group/driver.ts";
 import { forgetTopicIds, noteTopicIds } from "./group/metadata.ts";
 import type { RebalanceCallbacks } from "./group/rebalance-steps.ts";
+import { HandedOn } from "./handed-on.ts";
 import { Iterators } from "./iterators.ts";
 import { type MessageBatch, MessageReader } from "./message-reader.ts";
 import {
@@ -121,6 +122,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   readonly #pauses = new Pauses();
   readonly #abandoned: AbandonedMessages;
   readonly #acknowledgements: Acknowledgements;
+  readonly #handedOn: HandedOn;
   readonly #slow: SlowHandlers | undefined;
   readonly #commits: RequestedCommits | undefined;
   /** Notified when a batch or an offset arrives, the group changes, or the consumer closes. */
@@ -176,7 +178,14 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     this.#acknowledgements = new Acknowledgements({
       ...parts,
       abandoned: this.#abandoned,
+      change: this.#change,
       group: this.#group,
+    });
+    this.#handedOn = new HandedOn({
+      ...parts,
+      change: this.#change,
+      offsets: this.#group?.offsets,
+      isClosed: () => this.#closed,
     });
     this.#reader = new MessageReader({
       driver: this.#driver,
@@ -187,7 +196,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
         value: options.valueDeserializer ?? undefined,
       },
       change: this.#change,
-      hasError: () => this.#group?.failure !== undefined,
+      hasError: () => this.#group?.failure !== undefined || this.#handedOn.error !== undefined,
       takeError: () => this.#group?.takeError(),
     });
     const shared = {
@@ -196,6 +205,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       reader: this.#reader,
       abandoned: this.#abandoned,
       acknowledgements: this.#acknowledgements,
+      handedOn: this.#handedOn,
       slow: this.#slow,
       commits: this.#commits,
       change: this.#change,
@@ -267,7 +277,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const state = this.#state(target);
     this.#acknowledgements.checkSeek(state, target.offset);
     state.outstanding = undefined;
-    state.passed = undefined;
+    this.#handedOn.forget(state);
     this.#deliveries.forget(state);
     this.#abandoned.forget(state);
     const { deliveredTopicId, failed, topicId } = state;
@@ -318,14 +328,14 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
    * Marks a message or batch as processed: in a stream's last stage, after `next()`, or before a loop's
    * `break`. A commit includes it once the messages before it are processed too. It does nothing after
    * `close`, or if the partition has moved. Throws MESSAGE_ABANDONED if a loop or a handler has already
-   * gone on without waiting for the message.
+   * gone on without waiting for the message, also in those two cases.
    */
   acknowledge(item: Message<Key, Value> | MessageBatch<Key, Value>): void {
     const messages = messagesOf(item);
+    this.#handedOn.check(messages);
     const state = this.#driver.core.state(messages[0].topic, messages[0].partition);
     if (state === undefined) return;
     const offsets = messages.map(({ offset }) => offset);
-    this.#acknowledgements.checkInTime(state, offsets[0] as number);
     this.#deliveries.acknowledge(state, offsets);
     this.#abandoned.acknowledge(state, offsets);
     this.#acknowledgements.acknowledge(state, offsets);
@@ -367,6 +377,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const group = this.#grouped("commit");
     if (offsets === undefined) {
       this.#acknowledgements.onCommitRequested();
+      this.#handedOn.onCommitRequested();
       return await this.#commits?.commit();
     }
     const seen = new Set<string>();
@@ -507,7 +518,9 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       ...this.#abandoned.warnings(),
       ...this.#acknowledgements.warnings(),
     ];
-    return { ...status, ...withProblems(status, this.#slow?.problems() ?? []), warnings };
+    const problems = this.#slow?.problems() ?? [];
+    if (this.#handedOn.error !== undefined) problems.push(this.#handedOn.error.message);
+    return { ...status, ...withProblems(status, problems), warnings };
   }
 
   /** Calls `handler` in the message's OpenTelemetry span, as `run` does. For `for await` loops. */

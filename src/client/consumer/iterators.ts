@@ -16,6 +16,7 @@ import type { BatchLimits, Cursor } from "./cursor.ts";
 import type { ConsumerDriver } from "./driver.ts";
 import { Failures } from "./failures.ts";
 import type { GroupDriver } from "./group/driver.ts";
+import type { HandedOn } from "./handed-on.ts";
 import { type Asker, iteratorOf, type Requests } from "./loop-requests.ts";
 import type { MessageBatch, MessageReader } from "./message-reader.ts";
 import type { RequestedCommits } from "./requested-commits.ts";
@@ -31,6 +32,7 @@ export interface IteratorParts<Key, Value> {
   readonly change: ChangeSignal;
   readonly abandoned: AbandonedMessages;
   readonly acknowledgements: Acknowledgements;
+  readonly handedOn: HandedOn;
   readonly slow: SlowHandlers | undefined;
   readonly commits: RequestedCommits | undefined;
   /** Whether `subscribe` or `assign` has been called. */
@@ -61,6 +63,7 @@ const OVERDUE_ATTEMPTS = 3;
 interface Iteration<Taken> {
   readonly take: (nowMs: number) => Taken | undefined;
   readonly end: () => IteratorResult<Taken>;
+  readonly isAtLimit: (nowMs: number) => boolean;
   /**
    * Also true for an iterator that was ended while it waited, because an item taken then would be
    * lost.
@@ -165,7 +168,7 @@ export class Iterators<Key, Value> {
   ): Requests<Item<Key, Value>> & { readonly delivery: Delivery } {
     const { cursor, isHandler = false, limits, signal, yieldsErrors } = settings;
     const { abandoned, change, cluster, commits, group, deliveries, reader, slow } = this.#parts;
-    const { acknowledgements } = this.#parts;
+    const { acknowledgements, handedOn } = this.#parts;
     const delivery = deliveries.open({ isHandler });
     let first: Asker | undefined;
     /** The asker that got the delivery's item, unless that is an undecodable record. */
@@ -175,6 +178,7 @@ export class Iterators<Key, Value> {
     const hold = (by: Holder, nowMs: number): void => {
       const { acknowledged, end, epochBefore, from, jumps, serial, state } = delivery;
       if (state === undefined || owner === undefined) return;
+      handedOn.exempt(delivery);
       delivery.state = undefined;
       if (state.held) change.notify();
       if (from >= end) return;
@@ -186,6 +190,7 @@ export class Iterators<Key, Value> {
       const { state } = delivery;
       if (!this.#closed) abandoned.add(delivery);
       else if (state !== undefined) abandoned.putBack(state, delivery.from, delivery.epochBefore);
+      handedOn.exempt(delivery);
       delivery.state = undefined;
       deliveries.end(delivery);
       if (holder !== undefined) acknowledgements.putBack(holder);
@@ -195,6 +200,8 @@ export class Iterators<Key, Value> {
       if (state?.held === true) change.notify();
       return { done: true, value: undefined };
     };
+    const isAtLimit = (nowMs: number): boolean =>
+      holder !== undefined && acknowledgements.isAtLimit(nowMs);
     const taken = (asker: Asker, nowMs: number): Item<Key, Value> | undefined => {
       const from = cursor ?? reader.shared;
       const item =
@@ -205,6 +212,11 @@ export class Iterators<Key, Value> {
       if (item === undefined) return undefined;
       asker.isWaiting = false;
       owner = yieldsErrors && item instanceof DeserializationError ? undefined : asker;
+      // The application may modify its batch.
+      delivery.messages =
+        limits !== undefined && "messages" in item
+          ? item.messages.slice()
+          : (item as Message<Key, Value>);
       if (holder !== undefined) hold(holder, nowMs);
       if (slow === undefined) return item;
       delivery.begin(nowMs);
@@ -213,9 +225,9 @@ export class Iterators<Key, Value> {
     };
     const request = (asker: Asker, isLoop: boolean): Promise<IteratorResult<Item<Key, Value>>> => {
       const nowMs = cluster.nowMs();
-      if (acknowledgements.handedOn !== undefined && !this.#closed) {
+      if (handedOn.error !== undefined && !this.#closed) {
         end();
-        return Promise.reject(acknowledgements.handedOn);
+        return handedOn.reject();
       }
       if (first === undefined) acknowledgements.endHolders();
       first ??= asker;
@@ -227,10 +239,7 @@ export class Iterators<Key, Value> {
       asker.held = undefined;
       asker.isWaiting = true;
       const { state } = delivery;
-      if (state !== undefined && delivery.from < delivery.end) {
-        state.passed ??= { from: delivery.from, end: 0 };
-        state.passed.end = delivery.end;
-      }
+      handedOn.pass(delivery);
       if (slow?.check(delivery, nowMs) === false && !isHandler) slow.settle(delivery);
       delivery.state = undefined;
       commits?.onEnded(delivery, state);
@@ -242,8 +251,8 @@ export class Iterators<Key, Value> {
       try {
         if (signal?.aborted === true) throw abortedError(signal);
         if (!isHandler) abandoned.checkSpin(nowMs);
-        if (holder !== undefined) acknowledgements.checkLimit();
-        const value = cluster.pace.isSpent(nowMs) ? undefined : taken(asker, nowMs);
+        const value =
+          isAtLimit(nowMs) || cluster.pace.isSpent(nowMs) ? undefined : taken(asker, nowMs);
         // Fast path: a message that is already decoded is returned without an async function.
         if (value !== undefined) return Promise.resolve({ done: false, value });
       } catch (thrown) {
@@ -251,7 +260,12 @@ export class Iterators<Key, Value> {
         return Promise.reject(thrown);
       }
       const isOver = (): boolean => this.#closed || !delivery.open;
-      return this.#nextLoaded(settings, { take: (atMs) => taken(asker, atMs), end, isOver });
+      return this.#nextLoaded(settings, {
+        take: (atMs) => taken(asker, atMs),
+        end,
+        isAtLimit,
+        isOver,
+      });
     };
     return { request, end, delivery };
   }
@@ -266,9 +280,9 @@ export class Iterators<Key, Value> {
 
   async #nextLoaded<Taken>(
     { cursor, limits, signal }: IteratorSettings<Key, Value>,
-    { end, isOver, take }: Iteration<Taken>,
+    { end, isAtLimit, isOver, take }: Iteration<Taken>,
   ): Promise<IteratorResult<Taken>> {
-    const { cluster, group, reader } = this.#parts;
+    const { acknowledgements, cluster, group, handedOn, reader } = this.#parts;
     const waited = group?.waits();
     try {
       // The application may start iterating and then subscribe in the same turn.
@@ -276,6 +290,7 @@ export class Iterators<Key, Value> {
       for (;;) {
         if (cluster.pace.isSpent()) await cluster.pace.next();
         if (isOver()) return end();
+        if (handedOn.error !== undefined) await handedOn.reject();
         if (signal?.aborted === true) throw abortedError(signal);
         // Without a subscription, the iteration would hang with no hint why.
         if (!this.#parts.hasSubscription()) {
@@ -285,9 +300,13 @@ export class Iterators<Key, Value> {
             "a call to subscribe or assign before iterating",
           );
         }
-        const value = take(cluster.nowMs());
+        const nowMs = cluster.nowMs();
+        const mustWait = isAtLimit(nowMs);
+        const value = mustWait ? undefined : take(nowMs);
         if (value !== undefined) return { done: false, value };
-        const loading = reader.load(cursor ?? reader.shared, limits);
+        const loading = mustWait
+          ? acknowledgements.limitChanged()
+          : reader.load(cursor ?? reader.shared, limits);
         await (signal === undefined ? loading : abortable(loading, signal));
         if (!isOver()) reader.throwError();
       }

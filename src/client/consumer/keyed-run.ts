@@ -107,6 +107,7 @@ export class KeyedRun<Key, Value> {
       window.add({ state, offset, epochBefore, key, sinceMs, sources, message }, bytes);
       // The window limits the commits now, and a slow handler must not be taken for the reader.
       opened.delivery.state = undefined;
+      opened.delivery.messages = undefined;
       this.#schedule(window);
       this.#startHandlers();
     }
@@ -176,10 +177,11 @@ export class KeyedRun<Key, Value> {
   }
 
   async #handle(window: KeyWindow<Key, Value>, job: Job<Pending<Key, Value>>): Promise<void> {
-    const { change, cluster, commits, deliveries, group, slow } = this.#parts;
+    const { change, cluster, commits, deliveries, group, handedOn, slow } = this.#parts;
     const { message, state } = job.item;
     const { handler } = this.#settings;
     const delivery = deliveries.beginKeyed(job.item, cluster.nowMs());
+    delivery.messages = message;
     this.#startedCount++;
     this.#settings.slots.take();
     group?.pulled();
@@ -195,6 +197,8 @@ export class KeyedRun<Key, Value> {
       spent = { error, attempts: 1 };
     }
     slow?.check(delivery, cluster.nowMs());
+    if (spent === undefined) handedOn.pass(delivery);
+    else handedOn.exempt(delivery);
     try {
       const outcome =
         spent === undefined ? "finished" : await this.#retry(window, job, delivery, spent);

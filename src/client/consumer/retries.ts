@@ -14,6 +14,7 @@ import { type DeadLetters, errorMessage } from "./dead-letters.ts";
 import { rawRecord } from "./decoding.ts";
 import { type FailureParts, type Failures, isAssigned, moveTo, type Records } from "./failures.ts";
 import type { GroupDriver, Thrown } from "./group/driver.ts";
+import type { HandedOn } from "./handed-on.ts";
 import type { RequestedCommits } from "./requested-commits.ts";
 import type { ResolvedRetry } from "./run-options.ts";
 import { type SlowHandlers, untilGivenUp } from "./slow-handlers.ts";
@@ -23,6 +24,7 @@ export interface RetryParts extends FailureParts {
   readonly group: GroupDriver | undefined;
   readonly change: ChangeSignal;
   readonly deadLetters: DeadLetters;
+  readonly handedOn: HandedOn;
   readonly slow: SlowHandlers | undefined;
   readonly commits: RequestedCommits | undefined;
   readonly isClosing: () => boolean;

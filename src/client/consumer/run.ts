@@ -1,5 +1,6 @@
 /** `Consumer.run`: calls the application's handler for each message or batch, in one or more workers. */
 
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type CallSettings, invalid } from "./arguments.ts";
 import type { WindowLimits } from "./core/key-scheduler.ts";
@@ -78,10 +79,15 @@ export class Runner<Key, Value> {
     const handler = (eachMessage ?? eachBatch) as Run<Key, Value>["handler"];
     const slots = new HandlerSlots(this.#parts, resolved.concurrency, failures.signal);
     const run = { ...resolved, failures, slots, handler, isBatched: handler !== eachMessage };
+    const { handedOn } = this.#parts;
+    // A handler that fails with this error must not be retried, or become a dead letter.
+    const removeListener = onAbort(handedOn.signal, () => failures.fail(handedOn.error));
     if (run.window !== undefined) await this.#runKeyed(run, run.window);
     else if (run.concurrency === 1) await this.#worker(undefined, run);
     else await this.#runConcurrently(run);
+    removeListener();
     failures.close();
+    if (handedOn.error !== undefined) await handedOn.reject();
     if (failures.fatal !== undefined) throw failures.fatal.error;
   }
 

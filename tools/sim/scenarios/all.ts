@@ -5,6 +5,7 @@ import { BACKOFF_SCENARIOS } from "./clients/consumer-backoff.ts";
 import { PROGRESS_SCENARIOS } from "./clients/consumer-progress.ts";
 import { DEDUPLICATION_SCENARIOS } from "./clients/deduplication.ts";
 import { DISTANT_CLIENT_SCENARIOS } from "./clients/distant-clients.ts";
+import { HANDED_ON_SCENARIOS } from "./clients/handed-on.ts";
 import { idempotence } from "./clients/idempotence.ts";
 import {
   idleProducer,
@@ -246,6 +247,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...LIMIT_SCENARIOS,
   ...BACKOFF_SCENARIOS,
   ...PROGRESS_SCENARIOS,
+  ...HANDED_ON_SCENARIOS,
   ...STREAMS_SCENARIOS,
   ...STREAMS_KEPT_SCENARIOS,
 ];

@@ -31,6 +31,8 @@ export interface OffsetRange {
   readonly epoch: LeaderEpoch;
 }
 
+/** How many messages or full batches of a partition may be outstanding. */
+export const LIMIT_COUNT = 10_000;
 /** Beyond this, ranges are joined and no longer split. That can only cause repeats. */
 export const MAX_RANGES_COUNT = 100_000;
 

@@ -37,6 +37,16 @@ export interface PendingWindow {
   readonly isFull: boolean;
 }
 
+/** Spans the offsets that loops and handlers have finished by going on, without `acknowledge`. */
+export interface Passed {
+  readonly topic: string;
+  readonly partition: number;
+  from: Offset;
+  end: Offset;
+  /** How far `commit()` has covered them. */
+  requestedEnd: Offset;
+}
+
 export class PartitionState {
   readonly topic: string;
   readonly partition: number;
@@ -73,9 +83,9 @@ export class PartitionState {
   window: PendingWindow | undefined;
   /** The messages that wait for `acknowledge`. The application's seek clears it. */
   outstanding: Outstanding | undefined;
-  /** The offsets that a loop or a handler has finished by going on, without `acknowledge`. A seek clears it. */
-  passed: { readonly from: Offset; end: Offset } | undefined;
-  /** Set once those offsets have proved not to be processed. No commit goes beyond it. */
+  /** Shared with the partition's earlier assignments. A seek clears it. */
+  passed: Passed | undefined;
+  /** Set once the passed offsets have proved not to be processed. No commit goes beyond it. */
   takenBack: Offset | undefined;
   /** How many messages and batches were delivered. */
   deliveriesCount = 0;
@@ -89,6 +99,8 @@ export class PartitionState {
   #truncated: { readonly position: Offset; readonly epoch: LeaderEpoch } | undefined;
   /** The group's last known committed offset. */
   committed: Offset | undefined;
+  /** What `committed` was before the last commit, during which it is unknown. */
+  committedBefore: Offset = 0;
   /** Id of the topic that the offsets refer to; "" if not known yet. */
   topicId = "";
   /** True while `topicId` comes from metadata only and no fetch has confirmed it. */

@@ -5,13 +5,17 @@
  */
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import type { RecordSource } from "./messages.ts";
+import type { Message, RecordSource } from "./messages.ts";
 import type { PartitionState } from "./partition-state.ts";
+
+type Place = Pick<Message<unknown, unknown>, "topic" | "partition" | "offset">;
 
 /** The message or batch that one iterator delivered last. */
 export class Delivery {
   /** Undefined if the iterator has nothing unacknowledged. */
   state: PartitionState | undefined;
+  /** What the application got, until its loop or handler is done with it. A seek does not clear it. */
+  messages: Place | readonly Place[] | undefined;
   /** Its number among the partition's deliveries. */
   serial = 0;
   /** Offset of the first delivered message. */
@@ -132,6 +136,16 @@ export class Deliveries {
   /** The deliveries that a handler or a loop's body is working on. */
   inProgress(): Delivery[] {
     return [...this.#active].filter(({ state, waiting }) => state !== undefined && !waiting);
+  }
+
+  /** Whether a loop's body or a handler has the message now. */
+  isDelivering({ offset, partition, topic }: Place): boolean {
+    for (const { end, messages } of this.#active) {
+      const first = messages === undefined || "offset" in messages ? messages : messages[0];
+      if (first?.topic !== topic || first.partition !== partition) continue;
+      if (first.offset <= offset && offset < end) return true;
+    }
+    return false;
   }
 
   /**

@@ -24,7 +24,7 @@ const PROTOCOLS: Readonly<Record<string, Options>> = {
 };
 
 /** Each group reads a topic of its own name. */
-class Groups extends Stage {
+export class Groups extends Stage {
   readonly warnings: string[] = [];
 
   async fill(topic: string, count: number, partitions = 1): Promise<void> {
@@ -57,7 +57,7 @@ class Groups extends Stage {
   }
 }
 
-function progress(
+export function progress(
   name: string,
   title: string,
   play: (script: Script, groups: Groups) => Promise<void>,
@@ -353,42 +353,9 @@ const readAhead = progress(
   },
 );
 
-const handsOn = progress(
-  "loop-that-hands-on",
-  "a loop that goes on before its message is processed stops at its first acknowledge",
-  async (script, groups) => {
-    await groups.fill("handing", 6);
-    const consumer = await groups.join("handing");
-    async function* wrapped() {
-      for await (const message of consumer) yield message;
-    }
-    const messages = wrapped();
-    const take = async () => (await groups.done(messages.next())).value;
-    const read = [await take(), await take(), await take(), await take()];
-    await script.wait(10_000);
-    const codeOf = (call: () => unknown) =>
-      groups.done(
-        Promise.try(call).then(
-          () => "none",
-          (error: OttlaError) => error.code,
-        ),
-      );
-    const late = await codeOf(() => read[0] && consumer.acknowledge(read[0]));
-    script.expectEqual("the late acknowledgement", late, "MESSAGE_ABANDONED");
-    script.expectEqual(
-      "the next request",
-      await codeOf(() => messages.next()),
-      "MESSAGE_ABANDONED",
-    );
-    await groups.done(consumer.close());
-    script.expectEqual("the commit", await groups.committed("handing"), 0);
-  },
-);
-
 export const PROGRESS_SCENARIOS: readonly Scenario[] = [
   failedLoop,
   readAhead,
-  handsOn,
   slowHandler("slow-handler", "a slow handler spends its attempts", 3 * POLL_MS, {}),
   slowHandler(
     "hung-handler",

@@ -1,0 +1,148 @@
+/**
+ * Finds a loop or a handler that goes on before its message is processed. Only a late `acknowledge`
+ * shows that. The consumer then moves its commits back, and delivers nothing more.
+ *
+ * Going on only extends a range of offsets, so a loop pays nothing for each message, and a copy of a
+ * message is found too. The messages of a delivery that ends in any other way are exempt.
+ */
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import type { ChangeSignal } from "../change-signal.ts";
+import { LIMIT_COUNT } from "./core/outstanding.ts";
+import { nameOf, type PartitionState, type Passed } from "./core/partition-state.ts";
+import type { Delivery } from "./core/unacknowledged.ts";
+import type { FailureParts } from "./failures.ts";
+import type { GroupOffsets } from "./group/offsets.ts";
+import type { PartitionOffset } from "./types.ts";
+
+export interface HandedOnParts extends FailureParts {
+  readonly change: ChangeSignal;
+  readonly offsets: GroupOffsets | undefined;
+  readonly isClosed: () => boolean;
+}
+
+export class HandedOn {
+  /** Set for good by the first late acknowledgement. */
+  error: OttlaError | undefined;
+  readonly #parts: HandedOnParts;
+  /** By the partition's name, because an acknowledgement can follow a revocation or `close`. */
+  readonly #passed = new Map<string, Passed>();
+  readonly #exempt = new WeakSet<object>();
+  readonly #stop = new AbortController();
+  #commit: Promise<unknown> | undefined;
+
+  constructor(parts: HandedOnParts) {
+    this.#parts = parts;
+  }
+
+  /** Aborts when `error` is set. */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /** The delivery's loop has gone on, or its handler has returned. */
+  pass(delivery: Delivery): void {
+    const { end, from, state } = delivery;
+    if (state === undefined || from >= end) {
+      this.exempt(delivery);
+      return;
+    }
+    delivery.messages = undefined;
+    const passed = state.passed ?? this.#begin(state, from);
+    if (from < passed.from) passed.from = from;
+    if (end > passed.end) passed.end = end;
+    if (delivery.wantsCommit) passed.requestedEnd = passed.end;
+  }
+
+  /** The delivery has failed, was put back or is outstanding, so its acknowledgements may come at any time. */
+  exempt(delivery: Delivery): void {
+    const { messages } = delivery;
+    if (messages === undefined) return;
+    delivery.messages = undefined;
+    for (const message of "offset" in messages ? [messages] : messages) this.#exempt.add(message);
+  }
+
+  /** The application's seek must not be taken back. */
+  forget(state: PartitionState): void {
+    state.passed = undefined;
+    this.#passed.delete(nameOf(state));
+  }
+
+  onCommitRequested(): void {
+    for (const passed of this.#passed.values()) passed.requestedEnd = passed.end;
+  }
+
+  /** Throws if a commit could have included one of a partition's messages before this acknowledgement. */
+  check(messages: readonly [PartitionOffset, ...PartitionOffset[]]): void {
+    if (this.error !== undefined) throw this.error;
+    const passed = this.#passed.get(nameOf(messages[0]));
+    for (const message of messages) {
+      if (passed !== undefined && this.#isLate(message, passed)) throw this.#takeBack(message);
+      this.#exempt.add(message);
+    }
+  }
+
+  /**
+   * Rejects with `error`, which may end the process, once the commit has settled. The event loop turns
+   * first, because a program may start its next loop at once.
+   */
+  async reject(): Promise<never> {
+    await this.#commit;
+    await this.#parts.cluster.environment.timers.yield();
+    throw this.error;
+  }
+
+  #begin(state: PartitionState, from: Offset): Passed {
+    const { partition, topic } = state;
+    const name = nameOf(state);
+    state.passed = this.#passed.get(name) ?? { topic, partition, from, end: from, requestedEnd: 0 };
+    this.#passed.set(name, state.passed);
+    return state.passed;
+  }
+
+  #isLate(message: PartitionOffset, passed: Passed): boolean {
+    const { deliveries, driver, offsets } = this.#parts;
+    const { offset, partition, topic } = message;
+    const end = offsets?.isAutoCommitting === true ? passed.end : passed.requestedEnd;
+    if (offset < passed.from || offset >= end || this.#exempt.has(message)) return false;
+    // A copy of an outstanding message is not in the exempt set.
+    const outstanding = driver.core.state(topic, partition)?.outstanding;
+    if (!outstanding?.returned && offset >= (outstanding?.oldest?.from ?? end)) return false;
+    return !deliveries.isDelivering(message);
+  }
+
+  #takeBack(late: PartitionOffset): OttlaError {
+    const { change, driver, isClosed, offsets } = this.#parts;
+    const states: PartitionState[] = [];
+    const ranges: string[] = [];
+    for (const [name, passed] of this.#passed) {
+      const state = isClosed() ? undefined : driver.core.state(passed.topic, passed.partition);
+      const range = `${name} offsets ${passed.from} to ${passed.end - 1}`;
+      if (state === undefined) {
+        ranges.push(`${range} (no longer assigned, so not taken back)`);
+        continue;
+      }
+      state.takenBack = takenBackTo(state, passed, name === nameOf(late) ? late.offset : Infinity);
+      states.push(state);
+      ranges.push(`${range} (taking the commit back to ${state.takenBack})`);
+    }
+    const problem =
+      "the message was acknowledged after its loop or handler had gone on, so it could have been committed before it was processed";
+    const advice =
+      "wait for each message there, or loop over Readable.from(consumer), which leaves every message to acknowledge";
+    const check = `Messages may be unprocessed in ${ranges.join(", ")}. If the group's offsets stay beyond them, reset the offsets`;
+    const message = `${nameOf(late)} at offset ${late.offset}: ${problem}; ${advice}. ${check}`;
+    this.error = new OttlaError("MESSAGE_ABANDONED", message);
+    // A failed commit is an event, and the next one tries again.
+    this.#commit = offsets?.commitProcessed(states).catch(() => undefined);
+    this.#stop.abort();
+    change.notify();
+    return this.error;
+  }
+}
+
+/** The limit keeps one late call from repeating all that a long run has processed. */
+function takenBackTo(state: PartitionState, { from }: Passed, lateOffset: Offset): Offset {
+  const committed = state.committed ?? state.committedBefore;
+  return Math.max(from, Math.min(committed, lateOffset) - LIMIT_COUNT);
+}

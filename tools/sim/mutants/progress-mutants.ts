@@ -131,6 +131,14 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "consumer-commits-what-a-keyed-handler-handed-on",
+    file: "src/client/consumer/keyed-run.ts",
+    find: "handedOn.pass(delivery);",
+    replace: "handedOn.exempt(delivery);",
+    scenario: "late-acknowledgements",
+    seeds: "cluster",
+  },
+  {
     name: "consumer-stops-at-an-acknowledgement-of-a-failed-delivery",
     file: "src/client/consumer/handed-on.ts",
     find: " || this.#exempt.has(message)",

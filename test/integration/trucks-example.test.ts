@@ -1,10 +1,12 @@
 /** The streams application of examples/trucks, on its messy input and with kills. Needs kcat. */
+
 import { execFile, spawn } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
 import { describeApplication, keptRecords } from "../../src/streams/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
@@ -123,7 +125,7 @@ async function read(topic: string) {
 }
 
 async function textsOf(topic: string): Promise<string[]> {
-  return (await read(topic)).map(({ key, payload }) => `${key}|${payload}`).sort();
+  return (await read(topic)).map(({ key, payload }) => `${key}|${payload}`).sort(compareText);
 }
 
 /** Counts uncommitted records too, so it grows while a transaction is open. */
@@ -138,7 +140,9 @@ async function endOf(topic: string): Promise<number> {
 async function keptTexts(): Promise<string[]> {
   const { records } = await keptRecords({ ...application(), limit: 1_000 });
   const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString();
-  return records.map(({ key, reason, value }) => `${reason} ${text(key)}|${text(value)}`).sort();
+  return records
+    .map(({ key, reason, value }) => `${reason} ${text(key)}|${text(value)}`)
+    .sort(compareText);
 }
 
 /** Each page comes from another instance than the one before. */
@@ -194,7 +198,7 @@ function compute(lines: readonly Line[], drivers: ReadonlyMap<string, string>) {
     map.push({ key, value: { atMs, driver, latitude, longitude, meters: metersOf(reports) } });
   }
   map.sort((one, other) => (one.key < other.key ? -1 : 1));
-  for (const texts of [distances, alerts, deadLetters, kept]) texts.sort();
+  for (const texts of [distances, alerts, deadLetters, kept]) texts.sort(compareText);
   return { topics: { distances, alerts, deadLetters, kept }, map };
 }
 

@@ -269,10 +269,15 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
     "no instance runs on what an interrupted reset has left",
     async (stage) => {
       await runOnce(stage, rekeyed());
+      // With few topics, the reset can send its last deletion before the first one is seen.
+      const internalTopics = Array.from({ length: 10 }, (_, at) => `app-old${at}-changelog`);
+      await stage.create(1, ...internalTopics);
       const { length } = await appTopics(stage);
       const interruption = new AbortController();
       const options = { ...stage.options, applicationId: "app" };
-      const ended = assert.rejects(resetApplication({ ...options, signal: interruption.signal }));
+      const ended = assert.rejects(
+        resetApplication({ ...options, internalTopics, signal: interruption.signal }),
+      );
       while ((await appTopics(stage)).length === length) await stage.sleep(0);
       interruption.abort();
       await ended;

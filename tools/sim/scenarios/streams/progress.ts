@@ -87,7 +87,8 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
     "the windows that one record closes can take many transactions",
     async (stage) => {
       const values = await fill(stage, 100);
-      await stage.send("in", "last", 0, wallMs(stage) + 5_000);
+      await stage.sleep(5_000);
+      await stage.send("in", "last", 0, wallMs(stage));
       const finals = (input: Stream<string, number>) =>
         input
           .window({ sizeMs: 1_000, graceMs: 0 })

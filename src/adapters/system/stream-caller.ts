@@ -4,7 +4,9 @@ const FRAMES_COUNT = 32;
 /** Frames that only pass a call on, or that run the microtask queue between a function and its awaiters. */
 const PASSING =
   /node:internal\/(process\/task_queues|timers|per_context|webstreams\/util)|ext:(core|deno_webidl)\/|\((<anonymous>|native\b.*|index \d+)\)$/;
-const RUNTIME = /[( ](node|ext|internal|bun):|\(unknown\)$/;
+const RUNTIME = /[( ](node|ext|internal|bun):/;
+/** Bun's web streams have no frames, so the stack ends at a generator's `next`, or at the `pull` that calls it. */
+const BUN_WEB_STREAM = /at next \(unknown\)($|\n\s*at pull )/;
 /** The functions with which streams pull from their source. */
 const PULLING = [
   /[/:]streams\/from\b/,
@@ -12,8 +14,6 @@ const PULLING = [
   /(\.read|<anonymous>) \(.*[/:]streams\/readable\b/,
   /\/webstreams\/readablestream\b/,
   /ReadableStream.*deno_web\/06_streams/,
-  // Bun's web streams have no frames. It shows this one unless a loop resumes the generator.
-  /at next \(unknown\)$/,
 ];
 
 /**
@@ -23,7 +23,7 @@ const PULLING = [
 export function isCalledByStream(callee: (...args: never[]) => unknown): boolean {
   const frames = framesAbove(callee).filter((frame) => !PASSING.test(frame));
   // A loop has a frame of its own. Without one, native code is the caller.
-  if (frames.length === 0) return true;
+  if (frames.length === 0 || BUN_WEB_STREAM.test(frames.join("\n"))) return true;
   const nearest = frames.find((frame) => RUNTIME.test(frame));
   return nearest !== undefined && PULLING.some((pattern) => pattern.test(nearest));
 }

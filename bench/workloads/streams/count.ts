@@ -22,7 +22,11 @@ const windowed = (stream: Texts): Texts =>
     .count("counts")
     .toStream()
     .map(({ value }) => String(value));
-const totals = (): Texts => input.count("counts").toStream().map(String);
+let counts: StreamsModule.Table<string, number> | undefined;
+const totals = (): Texts => {
+  counts = input.count("counts");
+  return counts.toStream().map(String);
+};
 const pair = (left: string, right: string): string => left + right;
 const steps: Record<Mode, () => Texts> = {
   totals,
@@ -50,8 +54,7 @@ const app = new Streams(topology, {
 const running = app.run();
 if (mode === "scan") {
   let rows = 0;
-  for await (const _ of app.query({ name: "counts" } as StreamsModule.Table<string, number>).rows())
-    rows++;
+  for await (const _ of app.query(counts!).rows()) rows++;
   console.log(rows);
 }
 await running;

@@ -49,7 +49,7 @@ export class Jumps {
     return this.#waiting[0]?.record.offset;
   }
 
-  /** Returns the entries that are decided. `isAtEnd` says that the partition has no more for now. */
+  /** Returns the entries that are decided. `isAtEnd` says that the partition is read to its end. */
   judge(added: Entry[], isAtEnd: boolean): Entry[] {
     const entries = this.#waiting.length === 0 ? added : this.#waiting.concat(added);
     let earliest: Float64Array | undefined;

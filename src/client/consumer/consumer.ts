@@ -186,6 +186,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       change: this.#change,
       offsets: this.#group?.offsets,
       isClosed: () => this.#closed,
+      hasReader: () => this.#deliveries.hasAny || this.#runner.isRunning,
     });
     this.#reader = new MessageReader({
       driver: this.#driver,
@@ -327,12 +328,12 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   /**
    * Marks a message or batch as processed: in a stream's last stage, after `next()`, or before a loop's
    * `break`. A commit includes it once the messages before it are processed too. It does nothing after
-   * `close`, or if the partition has moved. Throws MESSAGE_ABANDONED if a loop or a handler has already
-   * gone on without waiting for the message, also in those two cases.
+   * `close`, or if the partition has moved. If a loop or a handler has already gone on without waiting
+   * for the message, the consumer stops with MESSAGE_ABANDONED, also in those two cases.
    */
   acknowledge(item: Message<Key, Value> | MessageBatch<Key, Value>): void {
     const messages = messagesOf(item);
-    this.#handedOn.check(messages);
+    if (!this.#handedOn.check(messages)) return;
     const state = this.#driver.core.state(messages[0].topic, messages[0].partition);
     if (state === undefined) return;
     const offsets = messages.map(({ offset }) => offset);

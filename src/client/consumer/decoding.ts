@@ -8,7 +8,6 @@ import type { AsyncDeserializer } from "../serializers.ts";
 import {
   DeserializationError,
   type Message,
-  type MessageHeader,
   type RawRecord,
   type RecordSource,
 } from "./core/messages.ts";
@@ -27,8 +26,6 @@ export interface DecodedMessages<Key, Value> {
   readonly pending: Promise<void>[];
 }
 
-type ViewsOfBuffer = readonly [Buffer | null, Buffer | null, readonly MessageHeader[]];
-
 /** Throws CORRUPT_MESSAGE. */
 export function decodeMessages<Key, Value>(
   source: RecordSource,
@@ -38,19 +35,19 @@ export function decodeMessages<Key, Value>(
   const isRaw = deserializers.key === undefined && deserializers.value === undefined;
   const decoded: DecodedMessages<Key, Value> = { messages: [], failures: [], pending: [] };
   const { failures, messages, pending } = decoded;
-  visitRecords(header, section, (offset, timestamp, ...fields) => {
+  visitRecords(header, section, (offset, timestamp, key, value, headers) => {
     if (offset < fromOffset) return;
-    const [key, value, headers] = fields as ViewsOfBuffer;
-    const raw = { topic, partition, offset, timestamp, key, value, headers };
-    const index = messages.push(raw as Message<Key, Value>) - 1;
-    if (isRaw) return;
+    // Views of a Buffer are Buffers.
+    const raw = { topic, partition, offset, timestamp, key, value, headers } as RawRecord;
+    let message = raw as Message<Key, Value>;
     try {
-      const message = deserialize(raw, deserializers);
-      if (message instanceof Promise) pending.push(storeLater(decoded, index, message));
-      else messages[index] = message;
+      const result = isRaw ? message : deserialize(raw, deserializers);
+      if (result instanceof Promise) pending.push(storeLater(decoded, messages.length, result));
+      else message = result;
     } catch (error) {
-      failures.push({ index, error: error as DeserializationError });
+      failures.push({ index: messages.length, error: error as DeserializationError });
     }
+    messages.push(message);
   });
   return decoded;
 }

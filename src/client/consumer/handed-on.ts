@@ -19,6 +19,8 @@ export interface HandedOnParts extends FailureParts {
   readonly change: ChangeSignal;
   readonly offsets: GroupOffsets | undefined;
   readonly isClosed: () => boolean;
+  /** Whether a loop or a run is in progress. */
+  readonly hasReader: () => boolean;
 }
 
 export class HandedOn {
@@ -30,6 +32,8 @@ export class HandedOn {
   readonly #exempt = new WeakSet<object>();
   readonly #stop = new AbortController();
   #commit: Promise<unknown> | undefined;
+  /** True until the commit settles, if it covers every partition and a reader will report `error`. */
+  #isQuiet = false;
 
   constructor(parts: HandedOnParts) {
     this.#parts = parts;
@@ -72,14 +76,19 @@ export class HandedOn {
     for (const passed of this.#passed.values()) passed.requestedEnd = passed.end;
   }
 
-  /** Throws if a commit could have included one of a partition's messages before this acknowledgement. */
-  check(messages: readonly [PartitionOffset, ...PartitionOffset[]]): void {
-    if (this.error !== undefined) throw this.error;
+  /**
+   * Returns whether the acknowledgement counts. It is late if a commit could have included one of its
+   * messages. That throws, unless the error could end the process before the commits are back.
+   */
+  check(messages: readonly [PartitionOffset, ...PartitionOffset[]]): boolean {
     const passed = this.#passed.get(nameOf(messages[0]));
     for (const message of messages) {
-      if (passed !== undefined && this.#isLate(message, passed)) throw this.#takeBack(message);
-      this.#exempt.add(message);
+      if (this.error !== undefined) break;
+      if (passed !== undefined && this.#isLate(message, passed)) this.#takeBack(message);
+      else this.#exempt.add(message);
     }
+    if (this.error !== undefined && !this.#isQuiet) throw this.error;
+    return this.error === undefined;
   }
 
   /**
@@ -111,8 +120,8 @@ export class HandedOn {
     return !deliveries.isDelivering(message);
   }
 
-  #takeBack(late: PartitionOffset): OttlaError {
-    const { change, driver, isClosed, offsets } = this.#parts;
+  #takeBack(late: PartitionOffset): void {
+    const { change, driver, hasReader, isClosed, offsets } = this.#parts;
     const states: PartitionState[] = [];
     const ranges: string[] = [];
     for (const [name, passed] of this.#passed) {
@@ -133,11 +142,13 @@ export class HandedOn {
     const check = `Messages may be unprocessed in ${ranges.join(", ")}. If the group's offsets stay beyond them, reset the offsets`;
     const message = `${nameOf(late)} at offset ${late.offset}: ${problem}; ${advice}. ${check}`;
     this.error = new OttlaError("MESSAGE_ABANDONED", message);
+    this.#isQuiet = offsets !== undefined && states.length === ranges.length && hasReader();
     // A failed commit is an event, and the next one tries again.
-    this.#commit = offsets?.commitProcessed(states).catch(() => undefined);
+    this.#commit = Promise.allSettled([offsets?.commitProcessed(states)]).then(() => {
+      this.#isQuiet = false;
+    });
     this.#stop.abort();
     change.notify();
-    return this.error;
   }
 }
 

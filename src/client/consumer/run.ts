@@ -48,6 +48,10 @@ export class Runner<Key, Value> {
     return this.track(this.#run(options));
   }
 
+  get isRunning(): boolean {
+    return this.#running.size > 0;
+  }
+
   /** Makes `waitForHandlers` wait for `work`. */
   track(work: Promise<void>): Promise<void> {
     const running = work.finally(() => this.#running.delete(running));
@@ -176,7 +180,8 @@ export class Runner<Key, Value> {
           : slow?.spentOn(delivery);
       if (spent === undefined) {
         try {
-          await handler(item as Message<Key, Value> | MessageBatch<Key, Value>);
+          const result = handler(item as Message<Key, Value> | MessageBatch<Key, Value>);
+          if (result !== undefined) await result;
         } catch (error) {
           spent = { error, attempts: 1 };
         }

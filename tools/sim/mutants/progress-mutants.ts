@@ -131,6 +131,14 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "consumer-throws-before-its-commits-are-back",
+    file: "src/client/consumer/handed-on.ts",
+    find: " && !this.#isQuiet",
+    replace: "",
+    scenario: "loop-that-hands-on",
+    seeds: "cluster",
+  },
+  {
     name: "consumer-commits-what-a-keyed-handler-handed-on",
     file: "src/client/consumer/keyed-run.ts",
     find: "handedOn.pass(delivery);",

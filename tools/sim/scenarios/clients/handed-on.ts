@@ -40,12 +40,14 @@ const handsOn = progress(
     const { ended, read } = collect(consumer);
     await script.wait(10_000);
     script.expectEqual("the commits before", await commitsOf("handing"), [6, 6]);
-    const late = await acknowledge(groups, consumer, { ...(read[3] as Read) });
+    const first = await acknowledge(groups, consumer, { ...(read[3] as Read) });
+    script.expectEqual("an error before the commits are back", first, "none");
+    const late = await groups.done(ended);
     for (const range of ["handing-0 offsets 0 to 5", "handing-1 offsets 0 to 5"]) {
       script.expectEqual(`the error names ${range}`, late.includes(range), true);
     }
-    script.expectEqual("the waiting loop", await groups.done(ended), late);
     script.expectEqual("the commits when it fails", await commitsOf("handing"), [0, 0]);
+    script.expectEqual("the next call", await acknowledge(groups, consumer, read[4]), late);
     script.expectEqual("the problems", consumer.status().problems, [late]);
     let hasTurned = false;
     void groups.options.environment.timers.yield().then(() => {
@@ -88,10 +90,11 @@ const lateAnywhere = progress(
     const take = async (): Promise<Read> => (await groups.done(messages.next())).value;
     const [first, second] = [await take(), await take()];
     mixed.acknowledge(first);
-    const { read } = collect(mixed);
+    const { ended, read } = collect(mixed);
     await script.wait(2_000);
     script.expectEqual("what was put back", await acknowledge(groups, mixed, second), "none");
-    script.expectEqual("its repeat", isLate(await acknowledge(groups, mixed, read[0])), true);
+    await acknowledge(groups, mixed, read[0]);
+    script.expectEqual("its repeat", isLate(await groups.done(ended)), true);
     await groups.done(mixed.close());
     script.expectEqual("the commit after next()", await groups.committed("mixed"), 1);
 

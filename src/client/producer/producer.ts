@@ -46,8 +46,8 @@ import {
   acknowledgement,
   type Batch,
   Job,
+  Placements,
   type RecordMetadata,
-  Runs,
   type Settlement,
 } from "./send-jobs.ts";
 import { SerializingSends } from "./serializing-sends.ts";
@@ -459,7 +459,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     records: readonly PreparedRecord[],
     signal: AbortSignal | undefined,
   ): Promise<readonly RecordMetadata[]> {
-    const runs = new Runs();
+    const placements = new Placements();
     let waiting = records;
     let index = 0;
     const step = () => {
@@ -467,9 +467,9 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
         const record = waiting[index] as PreparedRecord;
         const batch = this.#append(topic, record);
         if (batch === undefined) return undefined;
-        runs.add(batch, record.timestamp);
+        placements.add(batch, record.timestamp);
       }
-      return runs.settled();
+      return placements.settled();
     };
     const { core, jobs } = this.#driver;
     const largest = waiting.reduce((most, { partition = NONE }) => Math.max(most, partition), NONE);

@@ -72,25 +72,18 @@ export function acknowledgement(batch: Batch, timestamp: number): Promise<Record
   return settlementOf(batch).promise.then(() => metadataOf(batch, index, timestamp));
 }
 
-/** Consecutive records of one `sendBatch` that are in the same batch. */
-interface Run {
-  readonly batch: Batch;
-  readonly firstIndex: number;
-  readonly timestamps: number[];
-}
-
-/** Tracks which batches the records of a `sendBatch` went to. */
-export class Runs {
-  readonly #runs: Run[] = [];
+/** Tracks which batches the records of a `sendBatch` went to. It allocates no object for a record. */
+export class Placements {
+  readonly #batches: Batch[] = [];
+  readonly #indexes: number[] = [];
+  readonly #timestamps: number[] = [];
 
   /** Adds the record that was last appended to the batch. */
   add(batch: Batch, timestamp: number): void {
-    const last = this.#runs.at(-1);
-    if (last?.batch === batch) last.timestamps.push(timestamp);
-    else {
-      settlementOf(batch);
-      this.#runs.push({ batch, firstIndex: batch.recordsCount - 1, timestamps: [timestamp] });
-    }
+    settlementOf(batch);
+    this.#batches.push(batch);
+    this.#indexes.push(batch.recordsCount - 1);
+    this.#timestamps.push(timestamp);
   }
 
   /**
@@ -98,14 +91,10 @@ export class Runs {
    * first failure.
    */
   async settled(): Promise<RecordMetadata[]> {
-    for (const { batch } of this.#runs) await settlementOf(batch).promise;
-    const out: RecordMetadata[] = [];
-    for (const { batch, firstIndex, timestamps } of this.#runs) {
-      for (let at = 0; at < timestamps.length; at++) {
-        out.push(metadataOf(batch, firstIndex + at, timestamps[at] as number));
-      }
-    }
-    return out;
+    for (const batch of new Set(this.#batches)) await settlementOf(batch).promise;
+    return this.#batches.map((batch, at) =>
+      metadataOf(batch, this.#indexes[at]!, this.#timestamps[at]!),
+    );
   }
 }
 

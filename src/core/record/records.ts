@@ -123,43 +123,51 @@ export interface NewRecord {
 /** A key or value to be added to a batch. A string is written as UTF-8. */
 export type FieldValue = Uint8Array | string | null;
 
-interface EncodedHeader {
+interface NewHeader {
   readonly key: FieldValue;
   readonly value: Uint8Array | null;
 }
 
-const NO_ENCODED_HEADERS: readonly EncodedHeader[] = [];
-/** Below this length a plain loop beats the call into the engine's copy or encoder. */
-const SHORT_BYTES = 24;
-const SHORT_CHARACTERS = 160;
+/** Up to this length a plain loop beats the call into the engine's copy or encoder. */
+const SHORT_LENGTH = 24;
+const NOT_ASCII = -1;
 
-/**
- * Returns a short ASCII string as it is, since `writeField` copies it without allocating. Any other
- * string is encoded to bytes.
- */
-function prepareField(value: FieldValue): FieldValue {
-  if (typeof value !== "string") return value;
-  if (value.length > SHORT_CHARACTERS) return encoder.encode(value);
-  for (let at = 0; at < value.length; at++) {
-    if (value.charCodeAt(at) > 0x7f) return encoder.encode(value);
-  }
-  return value;
+function encoded(value: FieldValue): FieldValue {
+  return typeof value === "string" ? encoder.encode(value) : value;
 }
 
+/** A string counts as ASCII. */
 function fieldSize(value: FieldValue): number {
   return value === null ? 1 : varintSize(value.length) + value.length;
 }
 
+/** Returns the position after the field. NOT_ASCII passes through, so a caller checks only once. */
 function writeField(bytes: Uint8Array, at: number, value: FieldValue): number {
+  if (at === NOT_ASCII) return at;
   if (value === null) return writeVarint(bytes, at, -1);
   const { length } = value;
   const position = writeVarint(bytes, at, length);
-  if (typeof value === "string") {
-    for (let index = 0; index < length; index++) bytes[position + index] = value.charCodeAt(index);
-  } else if (length <= SHORT_BYTES) {
-    for (let index = 0; index < length; index++) bytes[position + index] = value[index] as number;
-  } else bytes.set(value, position);
+  if (typeof value === "string") return writeAscii(bytes, position, value);
+  if (length > SHORT_LENGTH) bytes.set(value, position);
+  else for (let index = 0; index < length; index++) bytes[position + index] = value[index]!;
   return position + length;
+}
+
+function writeAscii(bytes: Uint8Array, at: number, text: string): number {
+  const { length } = text;
+  if (length > SHORT_LENGTH) {
+    const { read } = encoder.encodeInto(
+      text,
+      new Uint8Array(bytes.buffer, bytes.byteOffset + at, length),
+    );
+    return read === length ? at + length : NOT_ASCII;
+  }
+  for (let index = 0; index < length; index++) {
+    const code = text.charCodeAt(index);
+    if (code > 0x7f) return NOT_ASCII;
+    bytes[at + index] = code;
+  }
+  return at + length;
 }
 
 /**
@@ -199,48 +207,23 @@ export class BatchBuilder {
   /** Like `append`, but without an object for each record. */
   appendFields(
     timestamp: number,
-    keyValue: FieldValue,
-    valueValue: FieldValue,
-    recordHeaders: readonly RecordHeader[],
+    key: FieldValue,
+    value: FieldValue,
+    headers: readonly RecordHeader[],
   ): void {
-    const count = this.#count;
-    if (count === 0) {
+    if (this.#count === 0) {
       this.#baseTimestamp = timestamp;
       this.#maxTimestamp = timestamp;
     } else if (timestamp > this.#maxTimestamp) this.#maxTimestamp = timestamp;
-    const timestampDelta = timestamp - this.#baseTimestamp;
-    const key = prepareField(keyValue);
-    const value = prepareField(valueValue);
-    const headers: readonly EncodedHeader[] =
-      recordHeaders.length === 0
-        ? NO_ENCODED_HEADERS
-        : recordHeaders.map((header) => ({
-            key: prepareField(header.key),
-            value: header.value,
-          }));
-    let size =
-      1 +
-      varlongSize(timestampDelta) +
-      varintSize(count) +
-      fieldSize(key) +
-      fieldSize(value) +
-      varintSize(headers.length);
-    for (const header of headers) size += fieldSize(header.key) + fieldSize(header.value);
-    this.#reserve(varintSize(size) + size);
-    const bytes = this.#bytes;
-    let at = writeVarint(bytes, this.#position, size);
-    bytes[at++] = 0;
-    at = writeVarlong(bytes, at, timestampDelta);
-    at = writeVarint(bytes, at, count);
-    at = writeField(bytes, at, key);
-    at = writeField(bytes, at, value);
-    at = writeVarint(bytes, at, headers.length);
-    for (const header of headers) {
-      at = writeField(bytes, at, header.key);
-      at = writeField(bytes, at, header.value);
+    const delta = timestamp - this.#baseTimestamp;
+    // Most text is ASCII, whose size is known without a pass over it.
+    let end = this.#write(delta, key, value, headers);
+    if (end === NOT_ASCII) {
+      const named = headers.map((header) => ({ key: encoded(header.key), value: header.value }));
+      end = this.#write(delta, encoded(key), encoded(value), named);
     }
-    this.#position = at;
-    this.#count = count + 1;
+    this.#position = end;
+    this.#count++;
   }
 
   /** The uncompressed records section so far, which is the input for a codec. */
@@ -283,6 +266,35 @@ export class BatchBuilder {
   /** The memory that holds the batch. It may be reused once the batch is no longer needed. */
   get buffer(): Uint8Array {
     return this.#bytes;
+  }
+
+  /** Returns the position after the record, or NOT_ASCII. */
+  #write(
+    timestampDelta: number,
+    key: FieldValue,
+    value: FieldValue,
+    headers: readonly NewHeader[],
+  ): number {
+    let size =
+      1 +
+      varlongSize(timestampDelta) +
+      varintSize(this.#count) +
+      fieldSize(key) +
+      fieldSize(value) +
+      varintSize(headers.length);
+    for (const header of headers) size += fieldSize(header.key) + fieldSize(header.value);
+    this.#reserve(varintSize(size) + size);
+    const bytes = this.#bytes;
+    let at = writeVarint(bytes, this.#position, size);
+    bytes[at++] = 0;
+    at = writeVarlong(bytes, at, timestampDelta);
+    at = writeVarint(bytes, at, this.#count);
+    at = writeField(bytes, writeField(bytes, at, key), value);
+    if (at === NOT_ASCII) return at;
+    at = writeVarint(bytes, at, headers.length);
+    for (const header of headers)
+      at = writeField(bytes, writeField(bytes, at, header.key), header.value);
+    return at;
   }
 
   #reserve(size: number): void {

@@ -2,6 +2,7 @@
  * The records that an application could not use. Each is kept in the form of a dead letter, with its
  * reason in the header `ottla.dlq.error.name`.
  */
+import type { InputRecord } from "./time/input.ts";
 
 export const KEPT_REASONS = ["late", "wrong-time", "null", "unmatched", "wrong-partition"] as const;
 export type KeptReason = (typeof KEPT_REASONS)[number];
@@ -14,7 +15,7 @@ export const TABLE_ROW_HEADER = "ottla.dlq.table.row";
 export const KEY_PARTITION_HEADER = "ottla.dlq.key.partition";
 /** On a record that was sent back: the `applicationId` that kept it. Other applications have seen it, and skip it. */
 export const REDRIVEN_FOR_HEADER = "ottla.dlq.redriven.for";
-/** On a record that was sent back: the id of the kept topic. A reset deletes that topic, and the original is read again. */
+/** On a record that was sent back: its original's place in the topic, as `PARTITION@OFFSET`. */
 export const REDRIVEN_FROM_HEADER = "ottla.dlq.redriven.from";
 
 /** The application creates the topic for its first kept record. */
@@ -31,4 +32,30 @@ export const KEPT_SUFFIX = "-streams.kept";
 
 export function keptTopicOf(applicationId: string): string {
   return `${applicationId}${KEPT_SUFFIX}`;
+}
+
+/**
+ * The records that an input partition held when the application last started there without a commit of
+ * its own: for the first time, after a reset, or from a moved offset.
+ */
+export interface Backlog {
+  readonly start: number;
+  /** Exclusive. */
+  readonly end: number;
+}
+
+export function originText({
+  offset,
+  partition,
+}: Pick<InputRecord, "offset" | "partition">): string {
+  return `${partition}@${offset}`;
+}
+
+/** Whether the backlog has both a copy and its original, which was therefore read again after the redrive. */
+export function repeatsOriginal(copy: InputRecord, backlog: Backlog | undefined): boolean {
+  const origin = copy.headers.findLast(({ key }) => key === REDRIVEN_FROM_HEADER)?.value;
+  const [, partition, offset] = /^(\d+)@(\d+)$/.exec(String(origin)) ?? [];
+  if (backlog === undefined || Number(partition) !== copy.partition) return false;
+  const original = Number(offset);
+  return backlog.start <= original && original < copy.offset && copy.offset < backlog.end;
 }

@@ -1,10 +1,9 @@
 /** Finds the event time of an input topic's records, which the merge needs before any step runs. */
 
 import { describeValue } from "../../client/arguments.ts";
-import { REDRIVEN_FOR_HEADER, REDRIVEN_FROM_HEADER } from "../core/kept-records.ts";
+import { type Backlog, REDRIVEN_FOR_HEADER, repeatsOriginal } from "../core/kept-records.ts";
 import type { Steps } from "../core/operator.ts";
 import { type Entry, type InputRecord, NO_TIME, refused } from "../core/time/input.ts";
-import type { ProcessorOptions } from "../plan.ts";
 import { binaryOf } from "./formats.ts";
 import type { SourceTime } from "./graph.ts";
 import type { Formats } from "./naming.ts";
@@ -27,7 +26,7 @@ export function* timedEntries(
   const entries: Entry[] = [];
   for (const record of records) {
     if (slice?.admits(record) === false) break;
-    if (record.headers.length > 0 && (yield* isRedrivenForAnother(record, reader))) {
+    if (record.headers.length > 0 && isNeedlessCopy(record, reader)) {
       entries.push(refused(record, { reason: "redriven" }));
       continue;
     }
@@ -75,19 +74,13 @@ export function refuseOld(entries: Entry[], newestMs: number, maxBehindMs: numbe
   }
 }
 
-interface Reader extends Pick<ProcessorOptions, "isKeptTopic"> {
+interface Reader {
   readonly applicationId: string;
+  readonly backlog: Backlog | undefined;
 }
 
-/** An application that was reset since the redrive counts as another, because it has read the original again. */
-function* isRedrivenForAnother(
-  { headers }: InputRecord,
-  { applicationId, isKeptTopic }: Reader,
-): Steps<boolean> {
-  const header = headers.findLast(({ key }) => key === REDRIVEN_FOR_HEADER);
+function isNeedlessCopy(record: InputRecord, { applicationId, backlog }: Reader): boolean {
+  const header = record.headers.findLast(({ key }) => key === REDRIVEN_FOR_HEADER);
   if (header === undefined) return false;
-  if (String(header.value) !== applicationId) return true;
-  const from = headers.findLast(({ key }) => key === REDRIVEN_FROM_HEADER);
-  if (from === undefined || isKeptTopic === undefined) return false;
-  return !(yield isKeptTopic(String(from.value)));
+  return String(header.value) !== applicationId || repeatsOriginal(record, backlog);
 }

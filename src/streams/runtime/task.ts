@@ -22,6 +22,7 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
+import { Backlogs } from "./backlogs.ts";
 import { isStateless, timeNoteOf, withInputNotes } from "./core/commit-notes.ts";
 import type { Committed } from "./core/continuity.ts";
 import { startNote, withoutStarts } from "./core/starts.ts";
@@ -82,6 +83,7 @@ export class Task {
   commits: readonly CommitOffsetMessage[] = [];
   readonly #parts: TaskParts;
   readonly #state: TaskState;
+  readonly #backlogs: Backlogs;
   readonly #closing = sharedController();
   /** For each input, the offset of the first record that is not processed. */
   readonly #offsets = new Map<string, number>();
@@ -119,6 +121,7 @@ export class Task {
     warmUp?: WarmUp,
   ) {
     this.#parts = parts;
+    this.#backlogs = new Backlogs(parts);
     this.subtopology = subtopology;
     this.partition = partition;
     this.inputs = inputs;
@@ -530,7 +533,7 @@ export class Task {
       keepsOffsetOrder: this.#parts.hasOldPeer,
       committed: this.#noted,
       newestMs: (topic, newestOf) => this.#parts.newest.of(topic, newestOf, signal),
-      isKeptTopic: (topicId) => this.#parts.keeper.hasId(topicId, signal),
+      backlogOf: (topic) => this.#backlogs.of(topic),
       heldBytes: heldBytesOf(
         feed.driver.core.states().filter(({ topic }) => topic.endsWith("-repartition")).length,
       ),
@@ -564,7 +567,8 @@ export class Task {
 
   async #restore(signal: AbortSignal): Promise<void> {
     const { feed, topics } = this.#parts;
-    const committed = await restoreTask(this.#parts, this, this.#state, signal);
+    const restored = await restoreTask(this.#parts, this, this.#state, signal);
+    const committed = await this.#backlogs.open(restored, signal);
     // No other version has run a task that only restarts. One that is warming up has missed nothing yet.
     if (!this.#hasRecordedGaps) await abortable(topics.recordGaps(committed), signal);
     this.#hasRecordedGaps = true;

@@ -10,6 +10,7 @@ import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import {
   type KeptReason,
+  originText,
   REDRIVEN_FOR_HEADER,
   REDRIVEN_FROM_HEADER,
 } from "../../core/kept-records.ts";
@@ -262,7 +263,7 @@ class Change {
     const transaction = producer.transaction((tx) => {
       if (request.action === "redrive") {
         for (const entry of chosen)
-          void tx.send(originalOf(entry, applicationId, log.topic.id)).catch(() => undefined);
+          void tx.send(originalOf(entry, applicationId)).catch(() => undefined);
       }
       const offsets = [{ topic: log.topic.name, partition: 0, ...stored }];
       tx.sendOffsets(offsets, { groupId: marksGroupOf(applicationId) });
@@ -324,11 +325,7 @@ class Change {
   }
 }
 
-function originalOf(
-  { partition, record }: Entry,
-  applicationId: string,
-  keptTopicId: string,
-): ProducerRecord {
+function originalOf({ partition, record }: Entry, applicationId: string): ProducerRecord {
   const { headers, key, source, timestamp, value } = record;
   return {
     topic: source?.topic ?? "",
@@ -339,7 +336,7 @@ function originalOf(
     headers: [
       ...headers,
       { key: REDRIVEN_FOR_HEADER, value: applicationId },
-      { key: REDRIVEN_FROM_HEADER, value: keptTopicId },
+      { key: REDRIVEN_FROM_HEADER, value: source && originText(source) },
     ],
   };
 }

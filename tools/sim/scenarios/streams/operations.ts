@@ -16,6 +16,7 @@ import {
 } from "../../../../src/streams/index.ts";
 import { type Kept, keep } from "../../../support/kept-records.ts";
 import type { Scenario } from "../scenario.ts";
+import { REDRIVE_COPY_SCENARIOS } from "./redrive-copies.ts";
 import { numbers, type Stage, SUM, streamsScenario } from "./stage.ts";
 
 const KEPT = "app-streams.kept";
@@ -70,6 +71,8 @@ function joining(): Topology {
 }
 
 export const OPERATION_SCENARIOS: readonly Scenario[] = [
+  ...REDRIVE_COPY_SCENARIOS,
+
   streamsScenario(
     "describe",
     "an application is described while it runs, and once it has stopped",

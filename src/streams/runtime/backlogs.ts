@@ -2,16 +2,13 @@
  * Finds the `Backlog` of each of a task's inputs. The ledger passes it on to the task's later owners.
  * Without a ledger, they know none and process every copy.
  */
-import { type Backlog, keptTopicOf } from "../core/kept-records.ts";
+import type { Backlog } from "../core/kept-records.ts";
 import { notedOffset } from "./core/commit-notes.ts";
 import type { Committed } from "./core/continuity.ts";
-import { type Input, type LedgerRow, ledgerRows } from "./core/ledger-entries.ts";
+import { type Input, ledgerRows, type StoredBacklog } from "./core/ledger-entries.ts";
 import type { TaskInput } from "./core/starts.ts";
 import { Ledger } from "./state/ledger.ts";
 import type { StateParts } from "./state/task-state.ts";
-
-/** Under another topic id, as after a failover, the same offsets can have other records. */
-type StoredBacklog = Backlog & { readonly topicId: string | undefined };
 
 export class Backlogs {
   readonly #parts: Pick<StateParts, "clients" | "topics">;
@@ -42,7 +39,7 @@ export class Backlogs {
     // A reset deletes a repartition topic with its copies.
     if (topics.isInternal(topic)) return input;
     if (isOwn(input)) {
-      if (topics.hasLedger) this.#byTopic.set(topic, this.#stored(input));
+      if (topics.hasLedger) this.#byTopic.set(topic, topics.history.entries.backlog(input));
       return input;
     }
     const [log] = await clients.highWatermarks(topic, [partition], signal);
@@ -63,21 +60,7 @@ export class Backlogs {
     );
     // The task has a newer owner, which may have kept a record before the backlog's end was read.
     if (now !== undefined && isOwn(now)) return;
-    await new Ledger(clients, applicationId).write([this.#row(input, backlog)], signal);
-  }
-
-  /** The row is that of an accepted gap, under the name of the kept topic, which is no store's. */
-  #row(input: Input, backlog: StoredBacklog): LedgerRow {
-    return ledgerRows.accepted(
-      keptTopicOf(this.#parts.topics.history.applicationId),
-      input,
-      backlog,
-    );
-  }
-
-  #stored(input: Input): StoredBacklog | undefined {
-    const { applicationId, entries } = this.#parts.topics.history;
-    return entries.acceptedGap(keptTopicOf(applicationId), input) as StoredBacklog | undefined;
+    await new Ledger(clients, applicationId).write([ledgerRows.backlog(input, backlog)], signal);
   }
 }
 

@@ -8,11 +8,13 @@
  * | `input TOPIC PARTITION` | The input's `LastCommit` |
  * | `gap NAME TOPIC PARTITION` | The offset from which the input was processed without the internal topic NAME, or null |
  * | `accepted NAME TOPIC PARTITION` | The `AcceptedGap` of that gap, or null |
+ * | `backlog TOPIC PARTITION` | The input's `StoredBacklog` |
  * | `loss ID PARTITION` | The `lossEpoch` up to which an operator has accepted the losses of an internal topic |
  * | `intermediate` | The names of other topics that the application both writes and reads |
  * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
  * | `reset` | Whether a reset has begun |
  */
+import type { Backlog } from "../../core/kept-records.ts";
 import type { PendingRules } from "../../lineage.ts";
 
 export const LEDGER_SUFFIX = "-streams.ledger";
@@ -46,6 +48,11 @@ export interface LastCommit extends Entry {
   readonly fedIds: readonly string[];
 }
 
+/** Under another topic id, as after a failover, the same offsets can have other records. */
+export interface StoredBacklog extends Backlog {
+  readonly topicId: string | undefined;
+}
+
 export type LedgerRow = readonly [key: string, value: unknown];
 
 export interface Input {
@@ -55,6 +62,7 @@ export interface Input {
 
 const TOPIC = "topic ";
 const INPUT = "input ";
+const BACKLOG = "backlog ";
 
 export const ledgerRows = {
   topic: (name: string, entry: OwnedTopic | null): LedgerRow => [`${TOPIC}${name}`, entry],
@@ -67,6 +75,7 @@ export const ledgerRows = {
     acceptedKey(name, input),
     gap,
   ],
+  backlog: (input: Input, entry: StoredBacklog): LedgerRow => [inputKey(input, BACKLOG), entry],
   loss: (topicId: string, partition: number, epoch: number): LedgerRow => [
     lossKey(topicId, partition),
     epoch,
@@ -145,6 +154,10 @@ export class LedgerEntries {
 
   acceptedGap(name: string, input: Input): AcceptedGap | undefined {
     return this.#values.get(acceptedKey(name, input)) as AcceptedGap | undefined;
+  }
+
+  backlog(input: Input): StoredBacklog | undefined {
+    return this.#values.get(inputKey(input, BACKLOG)) as StoredBacklog | undefined;
   }
 
   acceptedLossEpoch(topicId: string, partition: number): number {

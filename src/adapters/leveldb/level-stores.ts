@@ -520,7 +520,7 @@ function valueBytes(operations: readonly WriteOperation[]): number {
 /**
  * The library copies each operation of an array, and any options that do not name the encodings.
  * The copies cost the event loop more than the rest of the call. A chained batch copies only the
- * bytes, but keeps them until V8 collects its wrapper, so it is not used for large values.
+ * bytes, but keeps them until V8 collects its wrapper, so it is not used if the average value is large.
  */
 async function writeTo(
   level: LevelDatabase,
@@ -532,7 +532,7 @@ async function writeTo(
     const options = { sync, keyEncoding: "view", valueEncoding: "view" };
     return level.put(first.key, first.value, options);
   }
-  if (operations.some((each) => each.type === "put" && each.value.length >= CHAINED_VALUE_BYTES)) {
+  if (valueBytes(operations) >= operations.length * CHAINED_VALUE_BYTES) {
     return level.batch(operations.map(levelOperation), { sync });
   }
   const batch = level.batch();

@@ -233,6 +233,8 @@ export interface BatchResult {
 /** Also the key and value of the changelog's record. Null deletes the row. */
 export interface StateChange {
   readonly store: string;
+  /** The key as a binary string. */
+  readonly id: string;
   readonly key: Uint8Array;
   readonly value: Uint8Array | null;
 }

@@ -1,7 +1,7 @@
 /** Reports the lookups in a table that did not find the row of their record's time. */
 import type { Batch, Event } from "./batch.ts";
 import { RecentKeys } from "./recent-keys.ts";
-import type { Row } from "./rows.ts";
+import { type Binary, keyedRow, type Row } from "./rows.ts";
 
 export class LookupOrder {
   readonly #lookedUpMs = new RecentKeys();
@@ -10,9 +10,9 @@ export class LookupOrder {
   /** How many records have found no row. They count once the key gets one. */
   readonly #misses = new RecentKeys();
 
-  onLookup(batch: Batch, event: Event, row: Row | undefined): void {
-    const { id, positionMs, timestamp } = event;
-    if (id === null) return;
+  /** `id` is the row's key as `Rows.load` returned it, which a Map finds fastest. */
+  onLookup(batch: Batch, event: Event, id: Binary, row: Row | undefined): void {
+    const { positionMs, timestamp } = event;
     const timeMs = Math.min(timestamp, positionMs);
     if (timeMs > this.#lookedUpMs.upperBound(id)) this.#lookedUpMs.set(id, timeMs);
     const writtenMs = row?.timestamp ?? this.#changedMs.get(id) ?? timestamp;
@@ -21,8 +21,9 @@ export class LookupOrder {
   }
 
   onUpdate(batch: Batch, update: Event): void {
-    const { id, positionMs, replaced, timestamp, value } = update;
-    if (id === null || (value === null && replaced === undefined)) return;
+    const { positionMs, replaced, timestamp, value } = update;
+    if (update.id === null || (value === null && replaced === undefined)) return;
+    const id = keyedRow(update.id);
     if (value === null || replaced === undefined) this.#changedMs.set(id, timestamp);
     const misses = this.#misses.get(id);
     if (misses) this.#misses.set(id, 0);

@@ -37,11 +37,17 @@ export const EMITTED_ROW: Binary = "memitted";
 /** The row lists the queues of held events that are not empty. Its timestamp is the next event's serial. */
 export const HELD_ROW: Binary = "mheld";
 
+export const AFTER_TIMED_ROWS: Binary = "u";
+
 const NUMBER_BYTES = 8;
 const TWO_32 = 0x1_0000_0000;
 
 export function isStoreFact(key: Binary): boolean {
   return key[0] === "m";
+}
+
+export function isTimedRow(key: Binary): boolean {
+  return key[0] === "t";
 }
 
 export function keyedRow(id: Binary): Binary {

@@ -9,7 +9,7 @@ import { readInt64, writeInt64 } from "../../core/base/bytes.ts";
 import { compareText } from "../../core/base/text.ts";
 import type { Entry } from "../../ports/key-value-store.ts";
 import type { LoadedRange, Rows, Steps } from "../core/operator.ts";
-import type { Binary, Row } from "../core/rows.ts";
+import { AFTER_TIMED_ROWS, type Binary, isTimedRow, type Row } from "../core/rows.ts";
 import type { StateChange, StateReader } from "../plan.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
 
@@ -40,6 +40,9 @@ export class BufferedRows implements Rows {
   #changed: Slot[] = [];
   /** Changes that have been taken, but that `state` may not have yet. */
   #unstored: Slot[] = [];
+  /** No timed row that was written among `#changed`, or among `#unstored`, is below this key. */
+  #changedFrom = AFTER_TIMED_ROWS;
+  #unstoredFrom = AFTER_TIMED_ROWS;
   #bytes = 0;
   #changedBytes = 0;
   #unstoredBytes = 0;
@@ -82,7 +85,7 @@ export class BufferedRows implements Rows {
   *loadRange(gte: Binary, lt: Binary, most: number): Steps<LoadedRange> {
     const limit = Math.min(most, this.#meter?.dueLimit ?? most);
     // Collected before the scan, whose snapshot may lack changes that are stored meanwhile.
-    const buffered = this.#unstored.concat(this.#changed);
+    const buffered = this.#bufferedIn(gte, lt);
     const range = { gte: bytesOf(gte), lt: bytesOf(lt), limit };
     const entries = (yield this.#state.scan(this.#store, range)) as readonly Entry[];
     const end = entries.length < limit ? lt : `${binaryOf(entries.at(-1)!.key)}\0`;
@@ -103,7 +106,7 @@ export class BufferedRows implements Rows {
 
   *firstKey(gte: Binary, lt: Binary): Steps<Binary> {
     let first = lt;
-    for (const { key, data } of this.#unstored.concat(this.#changed))
+    for (const { key, data } of this.#bufferedIn(gte, lt))
       if (data !== undefined && key >= gte && key < first) first = key;
     if (first <= gte) return first;
     const range = { gte: bytesOf(gte), lt: bytesOf(first), limit: 1 };
@@ -125,6 +128,8 @@ export class BufferedRows implements Rows {
       this.#changed.push(slot);
       this.#changedBytes += sizeOf(slot);
     }
+    if (row !== undefined && isTimedRow(key) && slot.key < this.#changedFrom)
+      this.#changedFrom = slot.key;
     this.#meter?.onWrite(row?.data.length ?? 0);
     const growth = (row?.data.length ?? 0) - (slot.data?.length ?? 0);
     this.#bytes += growth;
@@ -138,16 +143,19 @@ export class BufferedRows implements Rows {
     const changed = this.#changed;
     this.#unstored = changed;
     this.#unstoredBytes = this.#changedBytes;
+    this.#unstoredFrom = this.#changedFrom;
     this.#changed = [];
+    this.#changedFrom = AFTER_TIMED_ROWS;
     this.#changedBytes = 0;
     return changed.map((slot) => {
       slot.isChanged = false;
-      return { store: this.#store, key: bytesOf(slot.key), value: storedValue(slot) };
+      return { store: this.#store, id: slot.key, key: bytesOf(slot.key), value: storedValue(slot) };
     });
   }
 
   changesStored(): void {
     this.#unstored = [];
+    this.#unstoredFrom = AFTER_TIMED_ROWS;
     this.#unstoredBytes = 0;
   }
 
@@ -157,6 +165,12 @@ export class BufferedRows implements Rows {
     for (const slot of this.#unstored.concat(this.#changed)) this.#slots.set(slot.key, slot);
     this.#bytes = 0;
     for (const slot of this.#slots.values()) this.#bytes += sizeOf(slot);
+  }
+
+  /** The changes that may be in a range. New timed rows are seldom due, so it is mostly none. */
+  #bufferedIn(gte: Binary, lt: Binary): Slot[] {
+    const hasNone = isTimedRow(gte) && lt <= this.#changedFrom && lt <= this.#unstoredFrom;
+    return hasNone ? [] : this.#unstored.concat(this.#changed);
   }
 
   #addSlot(key: Binary): Slot {

@@ -14,7 +14,6 @@ import {
   taggedJson,
 } from "../json-values.ts";
 
-const LONE_SURROGATE = /\p{Surrogate}/u;
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
 const warnedClasses = new Set<string>();
@@ -45,7 +44,7 @@ export const INTERNAL_CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
   },
   string: {
     serializer: (value) => {
-      if (typeof value === "string" && !LONE_SURROGATE.test(value)) return value;
+      if (typeof value === "string" && value.isWellFormed()) return value;
       throw invalidArgument(
         "the input of codecs.string",
         value,

@@ -18,6 +18,7 @@ const FRAME_BYTES = BATCH_HEADER_BYTES + 32;
 const COMPRESSION_MARGIN = 1.01;
 /** A limit is then forgotten, because it may have been raised. */
 const KEEP_MS = 60_000;
+const SAFE_BYTES = safeBytesOf(LIMITS.batchBytes);
 
 interface Learned {
   readonly key: string;
@@ -53,8 +54,7 @@ export class RecordLimits {
       },
       get safeBytes(): number {
         const limits = learned.size === 0 ? undefined : learned.get(topic);
-        const least = limits ? Math.min(...limits.map(({ bytes }) => bytes)) : LIMITS.batchBytes;
-        return least / COMPRESSION_MARGIN - FRAME_BYTES;
+        return limits ? safeBytesOf(Math.min(...limits.map(({ bytes }) => bytes))) : SAFE_BYTES;
       },
       check: (content, extraBytes) => this.#check(topic, content, extraBytes + FRAME_BYTES),
     };
@@ -110,6 +110,10 @@ export class RecordLimits {
         throw tooLarge(topic, bytes, `its ${limit.key} allows ${limit.bytes}`, limit.key);
     }
   }
+}
+
+function safeBytesOf(limitBytes: number): number {
+  return Math.floor(limitBytes / COMPRESSION_MARGIN) - FRAME_BYTES;
 }
 
 export function isTooLargeFor(topic: string, error: unknown): boolean {

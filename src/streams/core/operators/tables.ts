@@ -115,7 +115,7 @@ export function streamTableJoin(
           batch.drop(event, "unmatched");
           continue;
         }
-        order.onLookup(batch, event, row);
+        if (key !== undefined) order.onLookup(batch, event, key, row);
         const partner = yield row === undefined ? null : table.value.read(row.data, event);
         if (partner === FAILED) continue;
         const value = batch.call(event, () => joiner(event.value, partner));

@@ -29,7 +29,7 @@ export interface StoredRecord {
 }
 
 const NO_HEADERS: readonly RecordHeader[] = [];
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 function field(reader: Reader): Uint8Array | null {

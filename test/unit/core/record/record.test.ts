@@ -125,6 +125,30 @@ describe("a sealed batch", () => {
     );
   });
 
+  it("holds text of any script and length as UTF-8", () => {
+    const text = fc.oneof(
+      fc.string({ maxLength: 60, size: "max" }),
+      fc.string({ unit: "grapheme" }),
+    );
+    const field = fc.tuple(text, text).map(([start, end]) => start + end);
+    const bytesOf = (value: string) => new TextEncoder().encode(value);
+    fc.assert(
+      fc.property(fc.array(fc.tuple(field, field, field), { minLength: 1 }), (records) => {
+        const builder = new BatchBuilder(0);
+        for (const [key, value, name] of records)
+          builder.appendFields(0, key, value, [{ key: name, value: null }]);
+        const ids = { producerId: -1, producerEpoch: -1, baseSequence: -1 };
+        const sealed = builder.seal({ codec: "none", crc32c: checksum, ...ids });
+        const batch = validateProducedBatch(sealed, rules);
+        const decoded = decodeRecords(batch.header, recordsSection(batch));
+        expect(decoded.map(({ headers, key, value }) => [key, value, headers[0]?.key])).toEqual(
+          records.map(([key, value, name]) => [bytesOf(key), bytesOf(value), name]),
+        );
+      }),
+      { examples: [[[["a", `${"b".repeat(40)}é`, "\ufeffid"]]]] },
+    );
+  });
+
   it("keeps its CRC when it is placed in a log, and gets a new one with LogAppendTime", () => {
     const placed = placeBatch(validateProducedBatch(plain(3), rules), {
       baseOffset: 1_000,

@@ -11,7 +11,7 @@ import { binaryOf } from "../../processor/formats.ts";
 import type { Checkpoint } from "../core/checkpoint.ts";
 import type { LocalStore } from "./local-store.ts";
 
-const DEFER_MS = 3_000;
+export const DEFER_MS = 3_000;
 const DEFERRED_BYTES = 8 << 20;
 /** The heap that a row takes besides its key and value. */
 const ROW_BYTES = 300;

@@ -186,7 +186,6 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       change: this.#change,
       offsets: this.#group?.offsets,
       isClosed: () => this.#closed,
-      hasReader: () => this.#deliveries.hasAny || this.#runner.isRunning,
     });
     this.#reader = new MessageReader({
       driver: this.#driver,
@@ -551,6 +550,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     // Wakes an `assign` that is still waiting for an offset.
     this.#change.notify();
     await Promise.all([read, this.#deadLetters.close()]);
+    this.#handedOn.onClosed();
   }
 
   async #subscribe(subscription: Subscription): Promise<void> {

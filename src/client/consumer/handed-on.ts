@@ -1,6 +1,6 @@
 /**
  * Finds a loop or a handler that goes on before its message is processed. Only a late `acknowledge`
- * shows that. The consumer then moves its commits back, and delivers nothing more.
+ * shows that. The consumer then delivers nothing more, moves its commits back, and only then fails.
  *
  * Going on only extends a range of offsets, so a loop pays nothing for each message, and a copy of a
  * message is found too. The messages of a delivery that ends in any other way are exempt.
@@ -8,9 +8,9 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import type { ChangeSignal } from "../change-signal.ts";
-import { LIMIT_COUNT } from "./core/outstanding.ts";
 import { nameOf, type PartitionState, type Passed } from "./core/partition-state.ts";
 import type { Delivery } from "./core/unacknowledged.ts";
+import { Waypoints } from "./core/waypoints.ts";
 import type { FailureParts } from "./failures.ts";
 import type { GroupOffsets } from "./group/offsets.ts";
 import type { PartitionOffset } from "./types.ts";
@@ -19,8 +19,6 @@ export interface HandedOnParts extends FailureParts {
   readonly change: ChangeSignal;
   readonly offsets: GroupOffsets | undefined;
   readonly isClosed: () => boolean;
-  /** Whether a loop or a run is in progress. */
-  readonly hasReader: () => boolean;
 }
 
 export class HandedOn {
@@ -29,11 +27,13 @@ export class HandedOn {
   readonly #parts: HandedOnParts;
   /** By the partition's name, because an acknowledgement can follow a revocation or `close`. */
   readonly #passed = new Map<string, Passed>();
+  readonly #waypoints = new Waypoints(this.#passed);
   readonly #exempt = new WeakSet<object>();
   readonly #stop = new AbortController();
   #commit: Promise<unknown> | undefined;
-  /** True until the commit settles, if it covers every partition and a reader will report `error`. */
-  #isQuiet = false;
+  /** True while the commits move back. An error could end the process before they have. */
+  #isTakingBack = false;
+  #wasThrown = false;
 
   constructor(parts: HandedOnParts) {
     this.#parts = parts;
@@ -56,6 +56,7 @@ export class HandedOn {
     if (from < passed.from) passed.from = from;
     if (end > passed.end) passed.end = end;
     if (delivery.wantsCommit) passed.requestedEnd = passed.end;
+    this.#waypoints.onPassed(end - from);
   }
 
   /** The delivery has failed, was put back or is outstanding, so its acknowledgements may come at any time. */
@@ -73,21 +74,19 @@ export class HandedOn {
   }
 
   onCommitRequested(): void {
-    for (const passed of this.#passed.values()) passed.requestedEnd = passed.end;
+    for (const { passed } of this.#parts.driver.core.states())
+      if (passed !== undefined) passed.requestedEnd = passed.end;
   }
 
-  /**
-   * Returns whether the acknowledgement counts. It is late if a commit could have included one of its
-   * messages. That throws, unless the error could end the process before the commits are back.
-   */
+  /** Returns whether the acknowledgement counts. It is late if a commit could have included one of its messages. */
   check(messages: readonly [PartitionOffset, ...PartitionOffset[]]): boolean {
     const passed = this.#passed.get(nameOf(messages[0]));
     for (const message of messages) {
       if (this.error !== undefined) break;
-      if (passed !== undefined && this.#isLate(message, passed)) this.#takeBack(message);
+      if (passed !== undefined && this.#isLate(message, passed)) this.#takeBack(message, passed);
       else this.#exempt.add(message);
     }
-    if (this.error !== undefined && !this.#isQuiet) throw this.error;
+    if (this.error !== undefined && !this.#isTakingBack) this.#throw();
     return this.error === undefined;
   }
 
@@ -98,15 +97,30 @@ export class HandedOn {
   async reject(): Promise<never> {
     await this.#commit;
     await this.#parts.cluster.environment.timers.yield();
+    return this.#throw();
+  }
+
+  /** A program without a loop or a run learns of the error from `close`. */
+  onClosed(): void {
+    if (this.error !== undefined && !this.#wasThrown) this.#throw();
+  }
+
+  #throw(): never {
+    this.#wasThrown = true;
     throw this.error;
   }
 
+  /** A partition that has returned starts at its commit, so its later messages are no longer passed. */
   #begin(state: PartitionState, from: Offset): Passed {
     const { partition, topic } = state;
     const name = nameOf(state);
-    state.passed = this.#passed.get(name) ?? { topic, partition, from, end: from, requestedEnd: 0 };
-    this.#passed.set(name, state.passed);
-    return state.passed;
+    const passed = this.#passed.get(name) ?? { topic, partition, from, end: from, requestedEnd: 0 };
+    passed.end = Math.min(passed.end, from);
+    passed.requestedEnd = Math.min(passed.requestedEnd, from);
+    this.#waypoints.onRewound(passed, from);
+    this.#passed.set(name, passed);
+    state.passed = passed;
+    return passed;
   }
 
   #isLate(message: PartitionOffset, passed: Passed): boolean {
@@ -120,20 +134,23 @@ export class HandedOn {
     return !deliveries.isDelivering(message);
   }
 
-  #takeBack(late: PartitionOffset): void {
-    const { change, driver, hasReader, isClosed, offsets } = this.#parts;
+  #takeBack(late: PartitionOffset, own: Passed): void {
+    const { change, cluster, driver, isClosed, offsets } = this.#parts;
+    const startOf = this.#waypoints.before(own, late.offset);
     const states: PartitionState[] = [];
     const ranges: string[] = [];
     for (const [name, passed] of this.#passed) {
       const state = isClosed() ? undefined : driver.core.state(passed.topic, passed.partition);
-      const range = `${name} offsets ${passed.from} to ${passed.end - 1}`;
+      const start = startOf(passed);
+      if (start >= passed.end) continue;
+      const range = `${name} offsets ${start} to ${passed.end - 1}`;
       if (state === undefined) {
         ranges.push(`${range} (no longer assigned, so not taken back)`);
         continue;
       }
-      state.takenBack = takenBackTo(state, passed, name === nameOf(late) ? late.offset : Infinity);
+      state.takenBack = start;
       states.push(state);
-      ranges.push(`${range} (taking the commit back to ${state.takenBack})`);
+      ranges.push(`${range} (taking the commit back)`);
     }
     const problem =
       "the message was acknowledged after its loop or handler had gone on, so it could have been committed before it was processed";
@@ -142,18 +159,21 @@ export class HandedOn {
     const check = `Messages may be unprocessed in ${ranges.join(", ")}. If the group's offsets stay beyond them, reset the offsets`;
     const message = `${nameOf(late)} at offset ${late.offset}: ${problem}; ${advice}. ${check}`;
     this.error = new OttlaError("MESSAGE_ABANDONED", message);
-    this.#isQuiet = offsets !== undefined && states.length === ranges.length && hasReader();
+    const { offset, partition, topic } = late;
+    cluster.observer.emit("error", {
+      operation: "stall",
+      error: this.error,
+      topic,
+      partition,
+      offset,
+    });
+    cluster.observer.warnUnlessHeard("error", message);
+    this.#isTakingBack = offsets !== undefined && states.length > 0;
     // A failed commit is an event, and the next one tries again.
     this.#commit = Promise.allSettled([offsets?.commitProcessed(states)]).then(() => {
-      this.#isQuiet = false;
+      this.#isTakingBack = false;
     });
     this.#stop.abort();
     change.notify();
   }
-}
-
-/** The limit keeps one late call from repeating all that a long run has processed. */
-function takenBackTo(state: PartitionState, { from }: Passed, lateOffset: Offset): Offset {
-  const committed = state.committed ?? state.committedBefore;
-  return Math.max(from, Math.min(committed, lateOffset) - LIMIT_COUNT);
 }

@@ -48,10 +48,6 @@ export class Runner<Key, Value> {
     return this.track(this.#run(options));
   }
 
-  get isRunning(): boolean {
-    return this.#running.size > 0;
-  }
-
   /** Makes `waitForHandlers` wait for `work`. */
   track(work: Promise<void>): Promise<void> {
     const running = work.finally(() => this.#running.delete(running));

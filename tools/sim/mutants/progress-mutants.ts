@@ -125,15 +125,15 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: "consumer-commits-what-a-loop-handed-on",
     file: "src/client/consumer/handed-on.ts",
-    find: "Math.min(committed, lateOffset) - LIMIT_COUNT",
-    replace: "committed",
+    find: "state.takenBack = start;",
+    replace: "",
     scenario: "loop-that-hands-on",
     seeds: "cluster",
   },
   {
     name: "consumer-throws-before-its-commits-are-back",
     file: "src/client/consumer/handed-on.ts",
-    find: " && !this.#isQuiet",
+    find: " && !this.#isTakingBack",
     replace: "",
     scenario: "loop-that-hands-on",
     seeds: "cluster",

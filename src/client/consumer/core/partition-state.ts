@@ -99,8 +99,6 @@ export class PartitionState {
   #truncated: { readonly position: Offset; readonly epoch: LeaderEpoch } | undefined;
   /** The group's last known committed offset. */
   committed: Offset | undefined;
-  /** What `committed` was before the last commit, during which it is unknown. */
-  committedBefore: Offset = 0;
   /** Id of the topic that the offsets refer to; "" if not known yet. */
   topicId = "";
   /** True while `topicId` comes from metadata only and no fetch has confirmed it. */

@@ -133,11 +133,6 @@ export class Deliveries {
     this.#active.add(delivery);
   }
 
-  /** Whether an iterator or a keyed handler has yet to end. */
-  get hasAny(): boolean {
-    return this.#active.size > 0;
-  }
-
   /** The deliveries that a handler or a loop's body is working on. */
   inProgress(): Delivery[] {
     return [...this.#active].filter(({ state, waiting }) => state !== undefined && !waiting);

@@ -141,11 +141,7 @@ export class GroupOffsets {
     const states = offsets.map(({ partition, topic }) => core.state(topic, partition));
     // The committed offset is unknown until the response arrives, so a seek back meanwhile is
     // committed too.
-    for (const state of states) {
-      if (state === undefined) continue;
-      state.committedBefore = state.committed ?? state.committedBefore;
-      state.committed = undefined;
-    }
+    for (const state of states) if (state !== undefined) state.committed = undefined;
     return new Promise((resolve, reject) => {
       this.#core.commit(offsets, this.#cluster.nowMs(), (error) => {
         this.#parts.events.onCommit(offsets, error);

@@ -58,13 +58,35 @@ const handsOn = progress(
     await groups.done(consumer.close());
     script.expectEqual("the commits after close", await commitsOf("handing"), [0, 0]);
 
-    await groups.fill("long", LIMIT_COUNT + 50);
+    await groups.fill("long", 2 * LIMIT_COUNT + 50);
     const long = await groups.join("long");
     const all = collect(long);
     await script.wait(15_000);
     await acknowledge(groups, long, all.read.at(-1));
     await groups.done(long.close());
-    script.expectEqual("the commit after a long run", await groups.committed("long"), 49);
+    script.expectEqual("the commit after a long run", await groups.committed("long"), LIMIT_COUNT);
+
+    await groups.fill("queued", 2 * LIMIT_COUNT + 50, 2);
+    const queued = await groups.join("queued");
+    const backlog = collect(queued);
+    await script.wait(15_000);
+    await acknowledge(groups, queued, backlog.read[0]);
+    await groups.done(backlog.ended);
+    script.expectEqual("the commits after a backlog", await commitsOf("queued"), [0, 0]);
+    await groups.done(queued.close());
+
+    await groups.fill("ended", 6);
+    const unread = await groups.join("ended");
+    const taken: Read[] = [];
+    await groups.done(
+      errorOf(async () => {
+        for await (const message of unread) if (taken.push(message) === 6) break;
+      }),
+    );
+    await script.wait(10_000);
+    script.expectEqual("without a loop", await acknowledge(groups, unread, taken[0]), "none");
+    script.expectEqual("its close", isLate(await groups.done(errorOf(() => unread.close()))), true);
+    script.expectEqual("its commit", await groups.committed("ended"), 0);
   },
 );
 
@@ -157,6 +179,21 @@ const inTime = progress(
     const place = (await groups.done(ended)).split(":")[0];
     script.expectEqual("the first late message", place, "manual-0 at offset 6");
     await groups.done(consumer.close());
+
+    await groups.fill("returning", 4, 2);
+    const member = await groups.join("returning", { enableAutoCommit: false });
+    const { read } = collect(member);
+    await script.wait(2_000);
+    const visitor = await groups.join("returning", { enableAutoCommit: false });
+    collect(visitor);
+    await script.wait(10_000);
+    await groups.done(member.commit());
+    await groups.done(visitor.close());
+    await script.wait(10_000);
+    script.expectEqual("the partition was read again", read.length > 8, true);
+    await acknowledge(groups, member, read.at(-2));
+    script.expectEqual("after a partition has returned", member.status().problems, []);
+    await groups.done(member.close());
   },
 );
 

@@ -78,7 +78,7 @@ export async function streamsTrickle(): Promise<Figure[]> {
   const trickle = async (forSeconds: number): Promise<void> => {
     const startMs = performance.now();
     for (let sent = 0; sent < forSeconds * perSecond; sent++) {
-      await sleep(startMs + (1_000 * sent) / perSecond - performance.now());
+      await sleep(Math.max(0, startMs + (1_000 * sent) / perSecond - performance.now()));
       await stage.sendNow();
     }
   };

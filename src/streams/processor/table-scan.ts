@@ -27,8 +27,11 @@ interface Part extends RangeAnswer {
 }
 
 const PAGE_ROWS = 100;
-/** What an iterator reads ahead from all partitions together. */
-const ITERATOR_ROWS = 2_000;
+/**
+ * What an iterator reads ahead from all partitions together. Each read leaves native memory in LevelDB's
+ * binding until the next full garbage collection, so few large reads hold less than many small ones.
+ */
+const ITERATOR_ROWS = 10_000;
 /** Keys are not spread evenly, and a few more rows cost less than another request. */
 const SPARE_ROWS = 8;
 const CURSOR = /^k[\w-]*$/;

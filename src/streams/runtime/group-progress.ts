@@ -8,7 +8,8 @@ import type { PartitionState } from "../../client/consumer/core/partition-state.
 import { NO_TIME, NO_WATERMARK, type Watermark } from "../core/time/input.ts";
 import { decodeNote, outletId, type TimeNote } from "../core/time/stamps.ts";
 import { timeNoteOf } from "./core/commit-notes.ts";
-import type { UpstreamMarks } from "./core/upstream-marks.ts";
+import type { Committed } from "./core/continuity.ts";
+import { isMinorNews, type UpstreamMarks } from "./core/upstream-marks.ts";
 import { confirmedEnds, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Task, TaskParts } from "./task.ts";
 
@@ -16,11 +17,16 @@ import type { Task, TaskParts } from "./task.ts";
 const PAUSE_STEP_MS = 15;
 const BUSY_PAUSE_MS = 75;
 const MAX_PAUSE_MS = 600;
+/** Readers wait for their slowest writer, so news of the others can wait this long for the next mark. */
+const MINOR_NEWS_MS = 500;
+
+type Note = TimeNote & Pick<Committed, "metadata" | "offset">;
 
 /** The commits of one topic. The object is replaced when any of them changes. */
 interface Commits {
-  readonly text: string;
-  readonly notes: ReadonlyMap<number, TimeNote>;
+  readonly notes: ReadonlyMap<number, Note>;
+  /** Counts the changes that were more than minor news. */
+  readonly version: number;
 }
 
 interface Reader {
@@ -38,7 +44,7 @@ export class GroupProgress {
   readonly #tasks: () => readonly Task[];
   readonly #due = new ChangeSignal();
   readonly #commits = new Map<string, Commits>();
-  readonly #told = new WeakMap<UpstreamMarks, Commits | undefined>();
+  readonly #told = new WeakMap<UpstreamMarks, { commits: Commits | undefined; atMs: number }>();
   readonly #askedLeaders = new Set<number>();
   #pauseMs = 0;
 
@@ -80,27 +86,43 @@ export class GroupProgress {
       : await clients.admin.listGroupOffsets(settings.applicationId, call);
     // The group shows a commit only after its markers, so the instance knows its own sooner.
     const own = this.#tasks().flatMap(({ committed, isRunning }) => (isRunning ? committed : []));
-    const byName = new Map(
-      [...listed, ...own].map((each) => [`${each.topic} ${each.partition}`, each]),
-    );
-    const all = [...byName.values()].sort((one, other) => one.partition - other.partition);
-    for (const topic of new Set(all.map((each) => each.topic))) {
-      const offsets = all.filter((each) => each.topic === topic);
-      const text = offsets.map(({ metadata, offset }) => `${offset} ${metadata}`).join();
-      if (text === this.#commits.get(topic)?.text) continue;
-      const notes = new Map(
-        offsets.map(({ metadata, partition }) => [partition, decodeNote(timeNoteOf(metadata))]),
+    for (const [topic, offsets] of Map.groupBy([...listed, ...own], (each) => each.topic))
+      this.#note(topic, offsets);
+  }
+
+  /** The last offset of each partition counts. */
+  #note(topic: string, offsets: readonly Committed[]): void {
+    const { notes: known, version = 0 } = this.#commits.get(topic) ?? {};
+    const latest = new Map(offsets.map((each) => [each.partition, each]));
+    const notes = new Map<number, Note>();
+    let hasChanged = latest.size !== known?.size;
+    for (const { metadata, offset, partition } of latest.values()) {
+      const note = known?.get(partition);
+      const isSame = note?.metadata === metadata && note.offset === offset;
+      notes.set(
+        partition,
+        isSame ? note : { metadata, offset, ...decodeNote(timeNoteOf(metadata)) },
       );
-      this.#commits.set(topic, { text, notes });
-      this.seen.set(topic, Math.max(NO_TIME, ...[...notes.values()].map(({ seenMs }) => seenMs)));
-      this.#pauseMs = BUSY_PAUSE_MS;
+      hasChanged ||= !isSame;
     }
+    if (!hasChanged) return;
+    const isMinor = known !== undefined && isMinorNews(known, notes);
+    this.#commits.set(topic, { notes, version: isMinor ? version : version + 1 });
+    this.seen.set(topic, Math.max(NO_TIME, ...[...notes.values()].map(({ seenMs }) => seenMs)));
+    this.#pauseMs = BUSY_PAUSE_MS;
   }
 
   /** An unreachable leader holds up only its own partitions. */
   #tellAll(signal: AbortSignal): void {
     const readers = this.#tasks().flatMap((task) => (task.isRunning ? this.#outdated(task) : []));
-    for (const leader of new Set(readers.map(({ input }) => input.leader))) {
+    const nowMs = this.#parts.clients.nowMs();
+    const isDue = ({ commits, marks }: Reader): boolean => {
+      const told = this.#told.get(marks);
+      // Without any news, the reader has records whose commit is unknown.
+      if (told === undefined || told.commits === commits) return true;
+      return told.commits?.version !== commits?.version || nowMs - told.atMs >= MINOR_NEWS_MS;
+    };
+    for (const leader of new Set(readers.filter(isDue).map(({ input }) => input.leader))) {
       if (this.#askedLeaders.has(leader)) continue;
       this.#askedLeaders.add(leader);
       const done = (): void => void this.#askedLeaders.delete(leader);
@@ -119,7 +141,7 @@ export class GroupProgress {
       // A transaction's marker alone needs no mark.
       const hasGrown =
         latest === undefined || (input.lastStableOffset > latest.end && task.hasUnqueued(input));
-      return hasGrown || commits !== this.#told.get(marks)
+      return hasGrown || commits !== this.#told.get(marks)?.commits
         ? [{ task, input, marks, upstream, commits }]
         : [];
     });
@@ -133,22 +155,30 @@ export class GroupProgress {
     const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS, allowAutoTopicCreation: false };
     const described = (await cluster.refresh(topics, call)).topics;
     const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
-    const watermarks = new Map<string, Watermark[]>();
+    const byTopic = new Map<string, Watermark[]>();
+    const atMs = this.#parts.clients.nowMs();
     for (const [at, { commits, input, marks, task, upstream }] of readers.entries()) {
       const [end, count] = [ends[at]?.offset, counts.get(upstream)];
       if (end === undefined || !count) continue;
-      // The broker that answered may not know of an added partition yet.
-      const length = Math.max(count - 1, ...(commits?.notes.keys() ?? [])) + 1;
-      const id = outletId(input.topic);
-      const ofWriter = (_: unknown, writer: number): Watermark =>
-        commits?.notes.get(writer)?.outlets.get(id) ?? NO_WATERMARK;
-      if (!watermarks.has(input.topic))
-        watermarks.set(input.topic, Array.from({ length }, ofWriter));
-      if (length !== (marks.latest?.watermarks.length ?? length)) group.refreshTopics();
-      marks.add({ end, watermarks: watermarks.get(input.topic)! });
-      this.#told.set(marks, commits);
+      const watermarks = byTopic.get(input.topic) ?? watermarksOf(commits, input.topic, count);
+      byTopic.set(input.topic, watermarks);
+      if (watermarks.length !== (marks.latest?.watermarks ?? watermarks).length)
+        group.refreshTopics();
+      marks.add({ end, watermarks });
+      this.#told.set(marks, { commits, atMs });
       task.wake();
     }
     change.notify();
   }
+}
+
+/** One for each writer of the repartition topic. */
+function watermarksOf(commits: Commits | undefined, topic: string, count: number): Watermark[] {
+  // The broker that answered may not know of an added partition yet.
+  const length = Math.max(count - 1, ...(commits?.notes.keys() ?? [])) + 1;
+  const id = outletId(topic);
+  return Array.from(
+    { length },
+    (_, writer) => commits?.notes.get(writer)?.outlets.get(id) ?? NO_WATERMARK,
+  );
 }

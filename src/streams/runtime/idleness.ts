@@ -12,6 +12,8 @@ import type { Task, TaskParts } from "./task.ts";
 import { Writers } from "./writers.ts";
 
 const ROUND_MS = 100;
+/** The longest pause after a round that had questions. Its answers move time in every task, which is costly. */
+const BUSY_ROUND_MS = 250;
 /** After a leader change or an outage, producers may be backing off with records that they could not write. */
 const RECOVERY_MS = 10_000;
 /** Bounds the offers that an input keeps during a long `idleAfterMs`. */
@@ -53,22 +55,23 @@ export class Idleness {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    for (;;) {
-      await this.#parts.clients.environment.timers.sleep(this.#pauseMs(), signal);
-      this.#round(signal);
-    }
+    const { clients, settings } = this.#parts;
+    const busyMs = Math.max(ROUND_MS, Math.min(settings.idleAfterMs / 2, BUSY_ROUND_MS));
+    for (let hasAsked = false; ; hasAsked = this.#round(signal))
+      await clients.environment.timers.sleep(this.#pauseMs(hasAsked ? busyMs : ROUND_MS), signal);
   }
 
   /** A round that came just before some offers are due would leave them to the next one. */
-  #pauseMs(): number {
+  #pauseMs(roundMs: number): number {
     const nowMs = this.#parts.clients.nowMs();
     this.#dueTimesMs = this.#dueTimesMs.filter((timeMs) => timeMs > nowMs);
-    const dueMs = this.#dueTimesMs.findLast((timeMs) => timeMs < nowMs + 1.5 * ROUND_MS);
+    const dueMs = this.#dueTimesMs.findLast((timeMs) => timeMs < nowMs + 1.5 * roundMs);
     // A timer can fire a millisecond early.
-    return dueMs === undefined ? ROUND_MS : Math.ceil(dueMs - nowMs) + 1;
+    return dueMs === undefined ? roundMs : Math.ceil(dueMs - nowMs) + 1;
   }
 
-  #round(signal: AbortSignal): void {
+  /** Returns whether it had a question for any leader. */
+  #round(signal: AbortSignal): boolean {
     const tasks = this.#tasks().filter(({ isRunning }) => isRunning);
     const seen = new Map(this.#seen);
     for (const { inputs, processor } of tasks) {
@@ -104,6 +107,7 @@ export class Idleness {
     }
     for (const [leader, questions] of byLeader)
       this.#once(leader, () => this.#ask(questions, signal));
+    return byLeader.size > 0;
   }
 
   /** A failure only means that nothing is idle yet. A task that keeps waiting says so itself. */

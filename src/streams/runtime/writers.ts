@@ -39,6 +39,13 @@ export class Writers {
 
   constructor(parts: TaskParts) {
     this.#parts = parts;
+    // The reader's own group is read only if a topic turns out to depend on its progress.
+    const { applicationId } = parts.settings;
+    const unread = { applicationId, offsets: new Map(), processed: new Map() };
+    this.#inputs.set(
+      applicationId,
+      plannedRoutes(parts.subtopologies).map((route) => ({ ...route, ...unread })),
+    );
   }
 
   /** The moment up to which the topic's writers have processed their input, on the monotonic clock. */
@@ -50,14 +57,17 @@ export class Writers {
 
   /** What is known about an unreachable group stays as it is. */
   async search(signal: AbortSignal): Promise<void> {
-    const { clients } = this.#parts;
+    const { clients, settings } = this.#parts;
     if (clients.nowMs() < (this.#nextSearchMs ?? -Infinity)) return;
     this.#firstSearchMs ??= clients.nowMs();
     const groups = await this.#list(signal);
     const counts = new Map(groups.map(({ groupId, members }) => [groupId, members]));
     for (const [id, count] of this.#others) if (counts.get(id) !== count) this.#others.delete(id);
     const unread = groups.filter(
-      (group) => groupTypeOf(group) === "classic" && !this.#others.has(group.groupId),
+      (group) =>
+        groupTypeOf(group) === "classic" &&
+        !this.#others.has(group.groupId) &&
+        group.groupId !== settings.applicationId,
     );
     while (unread.length > 0) {
       await Promise.allSettled(
@@ -185,6 +195,7 @@ export class Writers {
   }
 
   #forget(applicationId: string): void {
+    if (applicationId === this.#parts.settings.applicationId) return;
     this.#stopped.delete(applicationId);
     if (this.#inputs.delete(applicationId)) this.#before.clear();
   }

@@ -7,7 +7,7 @@ import {
   type RepartitionOptions,
 } from "../../../src/streams/core/time/repartition-input.ts";
 import { positionStamp, type Stamp } from "../../../src/streams/core/time/stamps.ts";
-import { UpstreamMarks } from "../../../src/streams/runtime/core/upstream-marks.ts";
+import { isMinorNews, UpstreamMarks } from "../../../src/streams/runtime/core/upstream-marks.ts";
 
 function logOf(
   length: number,
@@ -133,4 +133,23 @@ it("releases no watermark before its records are read, and keeps the newest", ()
   for (let offset = 0; offset < 200; offset++)
     expect(marks.take(offset)?.[0]?.ownMs ?? 0).toBeLessThanOrEqual(offset);
   expect(marks.take(200)).toEqual([watermarkAt(200)]);
+});
+
+it.each([
+  ["a writer that passes a slower one", [10, 10, 10], { 0: 20 }, true],
+  ["a writer that stays ahead", [20, 10], { 0: 20 }, true],
+  ["the slowest writer", [10, 15], { 0: 20 }, false],
+  ["a writer whose records tie with the slowest", [10, 10], { 0: 10 }, false],
+  ["all writers", [10, 10], { 0: 20, 1: 30 }, false],
+  ["the only writer", [10], { 0: 10 }, false],
+  ["a new writer", [10], { 1: 20 }, false],
+  ["a writer without watermarks", [10, 10], { 0: undefined }, false],
+])("tells whether a commit of %s is minor news", (_, times, changes, isMinor) => {
+  const noteAt = (timeMs: number | undefined) => ({
+    outlets: new Map(timeMs === undefined ? [] : [[7, watermarkAt(timeMs)]]),
+  });
+  const before = new Map(times.map((timeMs, writer) => [writer, noteAt(timeMs)]));
+  const after = new Map(before);
+  for (const [writer, timeMs] of Object.entries(changes)) after.set(Number(writer), noteAt(timeMs));
+  expect(isMinorNews(before, after)).toBe(isMinor);
 });

@@ -28,3 +28,37 @@ export class UpstreamMarks {
     return this.#marks.splice(0, count).at(-1)?.watermarks;
   }
 }
+
+/** A writer's commit, with its watermarks by outlet. */
+interface WriterNote {
+  readonly outlets: ReadonlyMap<number, Watermark>;
+}
+
+/**
+ * Whether each writer that has committed was, and still is, held back by one that has not. Readers can
+ * then use neither its records nor its watermarks. An unchanged note is the same object in both maps.
+ */
+export function isMinorNews(
+  before: ReadonlyMap<number, WriterNote>,
+  after: ReadonlyMap<number, WriterNote>,
+): boolean {
+  const still = [...after].flatMap(([writer, note]) => (before.get(writer) === note ? [note] : []));
+  const isHeldBack = (id: number, was: Watermark | undefined, now: Watermark): boolean =>
+    still.some(({ outlets }) => {
+      const other = outlets.get(id);
+      if (other === undefined || was === undefined) return false;
+      return other.ownMs <= was.ownMs && other.othersMs <= was.othersMs && other.ownMs < now.ownMs;
+    });
+  return (
+    before.size === after.size &&
+    [...after].every(([writer, note]) => {
+      const old = before.get(writer);
+      if (old === note) return true;
+      const outlets = [...note.outlets];
+      return (
+        outlets.length > 0 &&
+        outlets.every(([id, now]) => isHeldBack(id, old?.outlets.get(id), now))
+      );
+    })
+  );
+}

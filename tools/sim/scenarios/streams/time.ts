@@ -1,7 +1,7 @@
 /** Watermarks, idle inputs and late records. */
 import assert from "node:assert/strict";
-import { Producer } from "../../../../src/client/index.ts";
-import { type Stream, type TaskStatus, Topology } from "../../../../src/streams/index.ts";
+import { type ClientOptions, Producer } from "../../../../src/client/index.ts";
+import { type Stream, Streams, type TaskStatus, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
 import { numbers, type Stage, SUM, streamsScenario } from "./stage.ts";
 
@@ -22,6 +22,21 @@ function pipeline(build: (input: Numbers, topology: Topology) => Numbers): Topol
   const topology = new Topology();
   build(topology.stream(numbers("in")), topology).to(numbers("out"));
   return topology;
+}
+
+/** Adds the name of each request outside a stream to `calls`. */
+function noting(options: ClientOptions, calls: string[]): ClientOptions {
+  const transport = options.environment!.transport!;
+  const connect: typeof transport.connect = (...given) => {
+    const connection = transport.connect(...given);
+    const call = connection.call.bind(connection);
+    connection.call = (name, ...rest) => {
+      calls.push(name);
+      return call(name, ...rest);
+    };
+    return connection;
+  };
+  return { ...options, environment: { ...options.environment!, transport: { connect } } };
 }
 
 /** Retention would delete records with timestamps this small. */
@@ -222,6 +237,40 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
       await stage.until(() => app.status().tasks.length, 4);
       await write(stage, "in", 0, [300]);
       await stage.outputIs(1, 31, 1);
+    },
+  ),
+
+  streamsScenario(
+    "time-trickle",
+    "a trickle of records on many partitions causes few questions, and none about the own group",
+    async (stage) => {
+      const [partitions, seconds, perSecond] = [24, 10, 20];
+      await create(stage, partitions, "in");
+      const calls: string[] = [];
+      const options = { ...noting(stage.boot("one"), calls), applicationId: "app", stateDir: "/s" };
+      void new Streams(
+        pipeline((input) => counted(rekeyed(input))),
+        options,
+      ).run();
+      const trickle = async (fromMs: number): Promise<void> => {
+        for (let at = 0; at < seconds * perSecond; at++) {
+          const timeMs = fromMs + (1_000 * at) / perSecond;
+          await Promise.all([
+            write(stage, "in", at % partitions, [timeMs]),
+            stage.sleep(1_000 / perSecond),
+          ]);
+        }
+      };
+      await trickle(1_000);
+      calls.length = 0;
+      await trickle(1_000 + 1_000 * seconds);
+      const limits = { ListOffsets: 10, Metadata: 6, DescribeGroups: 0, OffsetFetch: 0 };
+      for (const [name, limit] of Object.entries(limits)) {
+        const rate = calls.filter((each) => each === name).length / seconds;
+        assert.ok(rate <= limit, `${rate} ${name} requests per second`);
+      }
+      // The last window stays open.
+      await stage.outputIs(...Array.from({ length: seconds * perSecond - 1 }, () => 2));
     },
   ),
 

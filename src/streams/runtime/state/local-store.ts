@@ -21,6 +21,8 @@ const CHECKPOINT_KEY = Uint8Array.of(0);
 const ROW = 1;
 const CHECKSUM_BYTES = 4;
 const SCAN_BYTES = 1024 * 1024;
+/** LevelDB's binding keeps room for one read's rows until a full garbage collection. */
+const SCAN_ROWS = 256;
 
 export class LocalStore implements TopicCopy {
   checkpoint: Checkpoint | undefined;
@@ -121,7 +123,7 @@ export class LocalStore implements TopicCopy {
       const iterator = store.iterate(range);
       try {
         while (rows.length < limit) {
-          const entries = await iterator.next(limit - rows.length, SCAN_BYTES);
+          const entries = await iterator.next(Math.min(limit - rows.length, SCAN_ROWS), SCAN_BYTES);
           if (entries.length === 0) break;
           for (const { key, value } of entries) {
             rows.push({ key: key.subarray(1), value: this.#verified(key, value) });

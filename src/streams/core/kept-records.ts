@@ -2,9 +2,15 @@
  * The records that an application could not use. Each is kept in the form of a dead letter, with its
  * reason in the header `ottla.dlq.error.name`.
  */
-import type { InputRecord } from "./time/input.ts";
 
-export const KEPT_REASONS = ["late", "wrong-time", "null", "unmatched", "wrong-partition"] as const;
+export const KEPT_REASONS = [
+  "late",
+  "wrong-time",
+  "null",
+  "unmatched",
+  "wrong-partition",
+  "stale-copy",
+] as const;
 export type KeptReason = (typeof KEPT_REASONS)[number];
 
 /** On a kept record that other steps have processed. They would process it again if it were sent back. */
@@ -15,7 +21,7 @@ export const TABLE_ROW_HEADER = "ottla.dlq.table.row";
 export const KEY_PARTITION_HEADER = "ottla.dlq.key.partition";
 /** On a record that was sent back: the `applicationId` that kept it. Other applications have seen it, and skip it. */
 export const REDRIVEN_FOR_HEADER = "ottla.dlq.redriven.for";
-/** On a record that was sent back: its original's place in the topic, as `PARTITION@OFFSET`. */
+/** On a record that was sent back: its place in the kept topic, as `TOPIC_ID@OFFSET`. */
 export const REDRIVEN_FROM_HEADER = "ottla.dlq.redriven.from";
 
 /** The application creates the topic for its first kept record. */
@@ -34,28 +40,21 @@ export function keptTopicOf(applicationId: string): string {
   return `${applicationId}${KEPT_SUFFIX}`;
 }
 
-/**
- * The records that an input partition held when the application last started there without a commit of
- * its own: for the first time, after a reset, or from a moved offset.
- */
-export interface Backlog {
-  readonly start: number;
-  /** Exclusive. */
-  readonly end: number;
+export interface KeptPlace {
+  readonly topicId: string;
+  readonly offset: number;
 }
 
-export function originText({
-  offset,
-  partition,
-}: Pick<InputRecord, "offset" | "partition">): string {
-  return `${partition}@${offset}`;
+export function placeText({ offset, topicId }: KeptPlace): string {
+  return `${topicId}@${offset}`;
 }
 
-/** Whether the backlog has both a copy and its original, which was therefore read again after the redrive. */
-export function repeatsOriginal(copy: InputRecord, backlog: Backlog | undefined): boolean {
-  const origin = copy.headers.findLast(({ key }) => key === REDRIVEN_FROM_HEADER)?.value;
-  const [, partition, offset] = /^(\d+)@(\d+)$/.exec(String(origin)) ?? [];
-  if (backlog === undefined || Number(partition) !== copy.partition) return false;
-  const original = Number(offset);
-  return backlog.start <= original && original < copy.offset && copy.offset < backlog.end;
+export function placeIn(text: string): KeptPlace | undefined {
+  const [, topicId, offset] = /^([\w-]+)@(\d+)$/.exec(text) ?? [];
+  return topicId === undefined ? undefined : { topicId, offset: Number(offset) };
+}
+
+/** Whether the record was sent back. */
+export function isCopy({ headers }: { readonly headers: readonly { key: string }[] }): boolean {
+  return headers.length > 0 && headers.some(({ key }) => key === REDRIVEN_FOR_HEADER);
 }

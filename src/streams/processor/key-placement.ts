@@ -121,7 +121,7 @@ export class KeyPlacement {
     for (let at = 0; at < entries.length; at++) {
       const { record, refusal } = entries[at]!;
       const { key } = record;
-      if (key === null || refusal?.reason === "redriven" || refusal?.reason === "failed") continue;
+      if (key === null || (refusal !== undefined && refusal.reason !== "wrong-time")) continue;
       topic.count++;
       const expected = shown === undefined ? this.#partitioner : shown.partitioner;
       if (expected === undefined && shown!.isFull) continue;

@@ -1,9 +1,21 @@
 /** Finds the event time of an input topic's records, which the merge needs before any step runs. */
 
 import { describeValue } from "../../client/arguments.ts";
-import { type Backlog, REDRIVEN_FOR_HEADER, repeatsOriginal } from "../core/kept-records.ts";
+import {
+  isCopy,
+  placeIn,
+  REDRIVEN_FOR_HEADER,
+  REDRIVEN_FROM_HEADER,
+} from "../core/kept-records.ts";
 import type { Steps } from "../core/operator.ts";
-import { type Entry, type InputRecord, NO_TIME, refused } from "../core/time/input.ts";
+import {
+  type Entry,
+  type InputRecord,
+  NO_TIME,
+  type Refusal,
+  refused,
+} from "../core/time/input.ts";
+import type { ProcessorOptions } from "../plan.ts";
 import { binaryOf } from "./formats.ts";
 import type { SourceTime } from "./graph.ts";
 import type { Formats } from "./naming.ts";
@@ -26,8 +38,9 @@ export function* timedEntries(
   const entries: Entry[] = [];
   for (const record of records) {
     if (slice?.admits(record) === false) break;
-    if (record.headers.length > 0 && isNeedlessCopy(record, reader)) {
-      entries.push(refused(record, { reason: "redriven" }));
+    const refusal = isCopy(record) ? yield* refusalOfCopy(record, reader) : undefined;
+    if (refusal !== undefined) {
+      entries.push(refused(record, refusal));
       continue;
     }
     try {
@@ -74,13 +87,20 @@ export function refuseOld(entries: Entry[], newestMs: number, maxBehindMs: numbe
   }
 }
 
-interface Reader {
+interface Reader extends Pick<ProcessorOptions, "isCurrentCopy"> {
   readonly applicationId: string;
-  readonly backlog: Backlog | undefined;
 }
 
-function isNeedlessCopy(record: InputRecord, { applicationId, backlog }: Reader): boolean {
-  const header = record.headers.findLast(({ key }) => key === REDRIVEN_FOR_HEADER);
-  if (header === undefined) return false;
-  return String(header.value) !== applicationId || repeatsOriginal(record, backlog);
+function* refusalOfCopy(
+  { headers, topic }: InputRecord,
+  { applicationId, isCurrentCopy }: Reader,
+): Steps<Refusal | undefined> {
+  const textOf = (name: string): string =>
+    String(headers.findLast(({ key }) => key === name)?.value);
+  if (textOf(REDRIVEN_FOR_HEADER) !== applicationId) return { reason: "redriven" };
+  const kept = placeIn(textOf(REDRIVEN_FROM_HEADER));
+  if (kept === undefined || ((yield isCurrentCopy?.(topic, kept)) ?? true)) return undefined;
+  const why =
+    "it is the copy of a record that was kept before a reset, a restore or a move of the offsets; discard it if the original was read again, and otherwise send it back";
+  return { reason: "stale-copy", why };
 }

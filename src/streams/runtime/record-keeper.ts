@@ -10,6 +10,7 @@ import { RECORD_HEADERS_COUNT } from "../../core/record/record-rules.ts";
 import {
   KEPT_TOPIC,
   KEY_PARTITION_HEADER,
+  type KeptPlace,
   keptTopicOf,
   PARTLY_PROCESSED_HEADER,
   TABLE_ROW_HEADER,
@@ -24,6 +25,7 @@ import type { ErasureLimits } from "./state/erasure-limits.ts";
 /** The most that the cause adds to a record. */
 const CAUSE = { bytes: 8 * 1024, headers: 16 } as const;
 const LIMIT_CONFIGS = { "max.message.bytes": LIMITS.batchBytes } as const;
+const KNOWN_IDS_COUNT = 1_000;
 
 export class RecordKeeper {
   readonly #clients: Clients;
@@ -31,6 +33,7 @@ export class RecordKeeper {
   readonly #erasure: ErasureLimits;
   readonly #topic: string;
   readonly #tableTopics: ReadonlySet<string>;
+  readonly #knownIds = new Map<string, boolean>();
 
   constructor(
     clients: Clients,
@@ -59,6 +62,21 @@ export class RecordKeeper {
     }
   }
 
+  /** The id comes from a redriven record, which is newer than that topic, so the first answer is final. */
+  hasId(topicId: string, signal: AbortSignal): boolean | Promise<boolean> {
+    return this.#knownIds.get(topicId) ?? this.#lookUp(topicId, signal);
+  }
+
+  /** Undefined if the application has kept nothing, or has no right to. */
+  async end(signal: AbortSignal): Promise<KeptPlace | undefined> {
+    const topic = await this.#clients.find(this.#topic, signal).catch((thrown: unknown) => {
+      if (toOttlaError(thrown).code !== "TOPIC_AUTHORIZATION_FAILED") throw thrown;
+    });
+    if (topic === undefined) return undefined;
+    const [end] = await this.#clients.highWatermarks(this.#topic, [0], signal);
+    return { topicId: topic.id, offset: end?.offset ?? 0 };
+  }
+
   send(drops: readonly Drop[], output: Output): Promise<unknown> {
     const letters = drops.map((drop) => this.#letterOf(drop));
     return output.sendBatch(
@@ -78,6 +96,15 @@ export class RecordKeeper {
     if (cause?.code !== "TOPIC_AUTHORIZATION_FAILED") return thrown;
     const message = `cannot keep a record that the application could not use: ${cause.message}; it needs the ACLs Create and Write on the topic ${this.#topic}`;
     return new OttlaError(cause.code, message, { cause });
+  }
+
+  async #lookUp(topicId: string, signal: AbortSignal): Promise<boolean> {
+    const clients = this.#clients;
+    const found = await clients.retrying(signal, () => clients.findExpected(this.#topic, signal));
+    const isCurrent = found?.id === topicId;
+    if (this.#knownIds.size >= KNOWN_IDS_COUNT) this.#knownIds.clear();
+    this.#knownIds.set(topicId, isCurrent);
+    return isCurrent;
   }
 
   async #create(retentionMs: number, signal: AbortSignal): Promise<void> {

@@ -22,7 +22,7 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
-import { Backlogs } from "./backlogs.ts";
+import { CopyCheck } from "./copy-check.ts";
 import { isStateless, timeNoteOf, withInputNotes } from "./core/commit-notes.ts";
 import type { Committed } from "./core/continuity.ts";
 import { startNote, withoutStarts } from "./core/starts.ts";
@@ -83,7 +83,7 @@ export class Task {
   commits: readonly CommitOffsetMessage[] = [];
   readonly #parts: TaskParts;
   readonly #state: TaskState;
-  readonly #backlogs: Backlogs;
+  readonly #copies: CopyCheck;
   readonly #closing = sharedController();
   /** For each input, the offset of the first record that is not processed. */
   readonly #offsets = new Map<string, number>();
@@ -121,7 +121,7 @@ export class Task {
     warmUp?: WarmUp,
   ) {
     this.#parts = parts;
-    this.#backlogs = new Backlogs(parts);
+    this.#copies = new CopyCheck(parts);
     this.subtopology = subtopology;
     this.partition = partition;
     this.inputs = inputs;
@@ -533,7 +533,7 @@ export class Task {
       keepsOffsetOrder: this.#parts.hasOldPeer,
       committed: this.#noted,
       newestMs: (topic, newestOf) => this.#parts.newest.of(topic, newestOf, signal),
-      backlogOf: (topic) => this.#backlogs.of(topic),
+      isCurrentCopy: (topic, kept) => this.#copies.isCurrent(topic, kept, signal),
       heldBytes: heldBytesOf(
         feed.driver.core.states().filter(({ topic }) => topic.endsWith("-repartition")).length,
       ),
@@ -567,8 +567,8 @@ export class Task {
 
   async #restore(signal: AbortSignal): Promise<void> {
     const { feed, topics } = this.#parts;
-    const restored = await restoreTask(this.#parts, this, this.#state, signal);
-    const committed = await this.#backlogs.open(restored, signal);
+    const committed = await restoreTask(this.#parts, this, this.#state, signal);
+    await this.#copies.open(committed, signal);
     // No other version has run a task that only restarts. One that is warming up has missed nothing yet.
     if (!this.#hasRecordedGaps) await abortable(topics.recordGaps(committed), signal);
     this.#hasRecordedGaps = true;

@@ -55,6 +55,13 @@ test("one device that uploads old reports outvotes nobody", async () => {
   expect(await replay(records)).toEqual({ counted: 2, kept: { 'late "offline"': 50 } });
 });
 
+test("redriven records outvote nobody", async () => {
+  const headers = [{ key: "ottla.dlq.redriven.for", value: "test" }];
+  const copies = reports(1, { c: 0, d: 0, e: 0, f: 0 }).map((each) => ({ ...each, headers }));
+  const { kept } = await replay([...reports(1, { a: FAST_MS, b: FAST_MS }), ...copies]);
+  expect(Object.keys(kept)).toEqual(["c", "d", "e", "f"].map((key) => `late "${key}"`));
+});
+
 test("disorder within the grace is no wrong time", async () => {
   const records = reports(10, { ahead: FAST_MS, a: 0, b: 0 });
   expect(await replay(records, FAST_MS)).toEqual({ counted: 30, kept: {} });

@@ -28,7 +28,7 @@ export interface Entry {
 
 export type Refusal =
   | { readonly reason: "failed"; readonly error: unknown }
-  | { readonly reason: "wrong-time"; readonly why: string }
+  | { readonly reason: "wrong-time" | "stale-copy"; readonly why: string }
   | { readonly reason: "wrong-partition"; readonly why: string; readonly keyPartition: number }
   /** It was sent back for another application, so this one has processed it before. */
   | { readonly reason: "redriven" };

@@ -3,6 +3,7 @@
  * held back: it keeps its time, but takes event time no further than theirs. In a backlog, the wall clock
  * cannot show that a time was ahead, but the next keys can, and a record far ahead of most is wrong.
  */
+import { isCopy } from "../kept-records.ts";
 import { type Entry, NO_TIME, refused } from "./input.ts";
 
 const NEXT_RECORDS = 1_000;
@@ -89,8 +90,8 @@ export class Jumps {
     const voters = new Set<string | number>();
     let behind = 0;
     for (const { record, timeMs } of entries.slice(at, at + 1 + NEXT_RECORDS)) {
-      // A record that is far behind already loses nothing by the jump.
-      if (timeMs === NO_TIME || timeMs < this.#reachedMs - byMs) continue;
+      // A record that is far behind already loses nothing by the jump, and a redriven one is old by design.
+      if (timeMs === NO_TIME || timeMs < this.#reachedMs - byMs || isCopy(record)) continue;
       const { size } = voters;
       voters.add(record.key === null ? record.offset : this.#idOf(record.key));
       if (voters.size > size && timeMs < limitMs) behind++;

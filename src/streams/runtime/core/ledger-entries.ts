@@ -8,13 +8,13 @@
  * | `input TOPIC PARTITION` | The input's `LastCommit` |
  * | `gap NAME TOPIC PARTITION` | The offset from which the input was processed without the internal topic NAME, or null |
  * | `accepted NAME TOPIC PARTITION` | The `AcceptedGap` of that gap, or null |
- * | `backlog TOPIC PARTITION` | The input's `StoredBacklog` |
+ * | `moved TOPIC PARTITION` | The end of the kept topic when the input's offset was last moved |
  * | `loss ID PARTITION` | The `lossEpoch` up to which an operator has accepted the losses of an internal topic |
  * | `intermediate` | The names of other topics that the application both writes and reads |
  * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
  * | `reset` | Whether a reset has begun |
  */
-import type { Backlog } from "../../core/kept-records.ts";
+import type { KeptPlace } from "../../core/kept-records.ts";
 import type { PendingRules } from "../../lineage.ts";
 
 export const LEDGER_SUFFIX = "-streams.ledger";
@@ -48,11 +48,6 @@ export interface LastCommit extends Entry {
   readonly fedIds: readonly string[];
 }
 
-/** Under another topic id, as after a failover, the same offsets can have other records. */
-export interface StoredBacklog extends Backlog {
-  readonly topicId: string | undefined;
-}
-
 export type LedgerRow = readonly [key: string, value: unknown];
 
 export interface Input {
@@ -62,7 +57,7 @@ export interface Input {
 
 const TOPIC = "topic ";
 const INPUT = "input ";
-const BACKLOG = "backlog ";
+const MOVED = "moved ";
 
 export const ledgerRows = {
   topic: (name: string, entry: OwnedTopic | null): LedgerRow => [`${TOPIC}${name}`, entry],
@@ -75,7 +70,7 @@ export const ledgerRows = {
     acceptedKey(name, input),
     gap,
   ],
-  backlog: (input: Input, entry: StoredBacklog): LedgerRow => [inputKey(input, BACKLOG), entry],
+  moved: (input: Input, end: KeptPlace): LedgerRow => [inputKey(input, MOVED), end],
   loss: (topicId: string, partition: number, epoch: number): LedgerRow => [
     lossKey(topicId, partition),
     epoch,
@@ -156,8 +151,8 @@ export class LedgerEntries {
     return this.#values.get(acceptedKey(name, input)) as AcceptedGap | undefined;
   }
 
-  backlog(input: Input): StoredBacklog | undefined {
-    return this.#values.get(inputKey(input, BACKLOG)) as StoredBacklog | undefined;
+  moved(input: Input): KeptPlace | undefined {
+    return this.#values.get(inputKey(input, MOVED)) as KeptPlace | undefined;
   }
 
   acceptedLossEpoch(topicId: string, partition: number): number {

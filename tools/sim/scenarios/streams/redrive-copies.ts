@@ -1,4 +1,4 @@
-/** When an application processes a redriven copy, and when it skips one. */
+/** When an application processes a redriven copy, and when it keeps one as stale. */
 import assert from "node:assert/strict";
 import {
   describeApplication,
@@ -44,6 +44,14 @@ async function redrive(stage: Stage): Promise<void> {
   assert.equal((await redriveKeptRecords({ ...of(stage), records: "all" })).count, 1);
 }
 
+/** The one kept record is a stale copy, which only its reason sends back. */
+async function redriveStale(stage: Stage): Promise<void> {
+  const reasons = async () => (await keptRecords(of(stage))).records.map(({ reason }) => reason);
+  await stage.until(reasons, ["stale-copy"]);
+  assert.equal((await redriveKeptRecords({ ...of(stage), records: "all" })).outcome, "refused");
+  assert.equal((await redriveKeptRecords({ ...of(stage), records: "stale-copy" })).count, 1);
+}
+
 function moveTo({ admin }: Stage, offset: number): Promise<unknown> {
   return admin.alterGroupOffsets("app", [{ topic: "in", partition: 0, offset }]);
 }
@@ -76,43 +84,44 @@ async function continuesWith(stage: Stage, values: number[], topology = joining(
 export const REDRIVE_COPY_SCENARIOS: readonly Scenario[] = [
   streamsScenario(
     "copy-outlives-the-kept-topic",
-    "an unread copy is processed after the kept topic was deleted",
+    "an unread copy is kept as stale after the kept topic was deleted, and can be sent back",
     async (stage) => {
       await withUnreadCopy(stage);
       await stage.admin.deleteTopics([KEPT]);
+      await continuesWith(stage, []);
+      await redriveStale(stage);
       await continuesWith(stage, [10]);
     },
   ),
 
   streamsScenario(
     "copy-of-an-expired-original",
-    "after a reset, a copy is processed if its original is gone",
+    "after a reset, a copy whose original is gone is not lost",
     async (stage) => {
       await withUnreadCopy(stage);
       await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
       await resetApplication(of(stage));
-      await continuesWith(stage, [1, 10]);
+      await continuesWith(stage, [1]);
+      await redriveStale(stage);
+      await continuesWith(stage, [10]);
     },
   ),
 
   streamsScenario(
     "copy-after-moved-offsets",
-    "a copy is skipped only if the offsets are moved back as far as its original",
+    "a copy from before a move of the offsets does not count beside its original",
     async (stage) => {
       await withUnreadCopy(stage);
       await moveTo(stage, 0);
       await continuesWith(stage, [10, 1]);
-      await moveTo(stage, 1);
-      await continuesWith(stage, [1, 10, 2]);
-      await resetApplication(of(stage));
-      await moveTo(stage, 1);
-      await continuesWith(stage, [1, 10, 2, 2]);
+      await redriveStale(stage);
+      await continuesWith(stage, [10]);
     },
   ),
 
   streamsScenario(
-    "copy-after-a-handover",
-    "a copy is skipped although another instance has read its original again",
+    "copy-of-a-record-that-was-read-again",
+    "a record that was kept before a move does not count twice, also after a later restart",
     async (stage) => {
       await stage.create(1, "in", "rates");
       await stage.send("in", "a", 10);
@@ -120,22 +129,18 @@ export const REDRIVE_COPY_SCENARIOS: readonly Scenario[] = [
       await stage.watchKept();
       await keeps(stage, 0);
       await stop(stage, first);
-      // It hides the copy until the next instance has the task.
-      const abort = await stage.leaveOpen("in");
       for (const key of ["a", "b"]) await stage.send("rates", key, 1);
+      await moveTo(stage, 0);
+      await continuesWith(stage, [10]);
       await redrive(stage);
-      await resetApplication(of(stage));
-      const second = stage.start("two", joining());
-      await stage.outputIs(10);
-      await stop(stage, second);
-      await abort();
       await continuesWith(stage, []);
+      await redriveStale(stage);
     },
   ),
 
   streamsScenario(
     "copy-without-a-ledger",
-    "an application without stores skips a copy whose original it has read again",
+    "an application without stores does not process a copy from before a reset",
     async (stage) => {
       await withUnreadCopy(stage, joining("global table"));
       await continuesWith(stage, [10], joining("global table"));

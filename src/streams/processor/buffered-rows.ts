@@ -149,7 +149,7 @@ export class BufferedRows implements Rows {
     this.#changedBytes = 0;
     return changed.map((slot) => {
       slot.isChanged = false;
-      return { store: this.#store, id: slot.key, key: bytesOf(slot.key), value: storedValue(slot) };
+      return { store: this.#store, key: bytesOf(slot.key), value: storedValue(slot) };
     });
   }
 

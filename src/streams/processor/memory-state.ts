@@ -7,7 +7,7 @@ import { binaryOf, bytesOf } from "./formats.ts";
 export class MemoryState implements StateReader {
   readonly #stores = new Map<string, Map<Binary, Uint8Array>>();
 
-  apply(changes: readonly Omit<StateChange, "id">[]): void {
+  apply(changes: readonly StateChange[]): void {
     for (const { store, key, value } of changes) {
       if (value === null) this.#rows(store).delete(binaryOf(key));
       else this.#rows(store).set(binaryOf(key), value);

@@ -91,14 +91,6 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
-    name: "streams-closes-without-its-deferred-rows",
-    file: "src/streams/runtime/state/task-state.ts",
-    find: "await Promise.all(this.#all().map(({ deferred }) => deferred.flush()));",
-    replace: "",
-    scenario: "streams-deferred-rows",
-    seeds: "cluster",
-  },
-  {
     name: "streams-ignores-checksums",
     file: "src/streams/runtime/state/local-store.ts",
     find: "if (!isIntact)",

@@ -11,10 +11,10 @@ import { localName } from "../core/task-assignor.ts";
 import { together } from "../signals.ts";
 import type { Topics } from "../topics.ts";
 import { inspectChangelog } from "./changelog-check.ts";
-import { DeferredStore } from "./deferred-store.ts";
 import { LocalStore } from "./local-store.ts";
 import { Restorer } from "./restorer.ts";
 import type { StateDirectory } from "./state-directory.ts";
+import type { Row } from "./topic-copy.ts";
 
 export interface StateParts {
   readonly clients: Clients;
@@ -24,10 +24,9 @@ export interface StateParts {
 
 interface Store extends PlannedStore {
   readonly local: LocalStore;
-  readonly deferred: DeferredStore;
   readonly restorer: Restorer;
   /** The rows that the open transaction has sent to the changelog. */
-  sent: readonly StateChange[];
+  sent: readonly Row[];
   /** The changelog's offset after those rows. */
   end: number;
 }
@@ -53,8 +52,7 @@ export class TaskState implements StateReader {
         changelogTopic,
       );
       const restorer = new Restorer(parts.clients, local);
-      const deferred = new DeferredStore(local, parts.clients.environment.timers);
-      this.#stores.set(name, { name, changelogTopic, local, deferred, restorer, sent: [], end: 0 });
+      this.#stores.set(name, { name, changelogTopic, local, restorer, sent: [], end: 0 });
     }
   }
 
@@ -72,11 +70,11 @@ export class TaskState implements StateReader {
   }
 
   getMany(store: string, keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
-    return (this.#stores.get(store) as Store).deferred.getMany(keys);
+    return (this.#stores.get(store) as Store).local.getMany(keys);
   }
 
   scan(store: string, range: ScanRange): Promise<Entry[]> {
-    return (this.#stores.get(store) as Store).deferred.scan(range);
+    return (this.#stores.get(store) as Store).local.scan(range);
   }
 
   async hasRows(): Promise<boolean> {
@@ -89,7 +87,6 @@ export class TaskState implements StateReader {
     const { clients, topics } = this.#parts;
     const partition = this.#partition;
     return together(this.#all(), signal, async (store, stop) => {
-      await store.deferred.flush();
       const topic = topics.changelog(store.changelogTopic);
       const recordsEnd = notedEnd(notes, store.name, topic.id);
       const own = notes.filter((note) => note.store === store.name);
@@ -111,15 +108,16 @@ export class TaskState implements StateReader {
   async send(changes: readonly StateChange[], output: Output): Promise<void> {
     const partition = this.#partition;
     const sends = this.#all().map(async (store) => {
-      const rows = changes.filter((change) => change.store === store.name);
+      const rows = changes
+        .filter((change) => change.store === store.name)
+        .map(({ key, value }) => ({ key, value, partition }));
       assert(
         store.sent.length === 0,
         "a store is restored after a transaction that did not commit",
       );
       store.sent = rows;
       if (rows.length === 0) return;
-      const records = rows.map(({ key, value }) => ({ key, value, partition }));
-      const acknowledged = await output.sendBatch(store.changelogTopic, records);
+      const acknowledged = await output.sendBatch(store.changelogTopic, rows);
       if (acknowledged.some(({ offset }) => offset >= 0 && offset < store.end)) {
         const problem = `${store.changelogTopic}-${partition} was recreated or truncated while the application ran`;
         throw lostChangelog(this.#parts.topics.history.applicationId, problem);
@@ -143,23 +141,21 @@ export class TaskState implements StateReader {
     );
   }
 
-  /** Stores the rows of a transaction that has committed. `hasFailed` reports a failure. */
+  /** Writes the rows of a transaction that has committed. */
   async storeSent(): Promise<void> {
     const wallMs = this.#parts.clients.wallMs();
     const writes = this.#all().map((store) => {
-      const { deferred, end: offset, sent } = store;
+      const { end: offset, local, sent } = store;
       store.sent = [];
       const positions = { [this.#partition]: { offset, wallMs } };
       const { id: topicId, rewindEpoch } = this.#parts.topics.changelog(store.changelogTopic);
-      return sent.length === 0
-        ? undefined
-        : deferred.add(sent, { topicId, rewindEpoch, positions });
+      return sent.length === 0 ? undefined : local.write(sent, { topicId, rewindEpoch, positions });
     });
-    await Promise.all(writes);
+    // `hasFailed` reports a failure.
+    await Promise.allSettled(writes);
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#all().map(({ deferred }) => deferred.flush()));
     await Promise.all(this.#all().map(({ local }) => local.close()));
   }
 

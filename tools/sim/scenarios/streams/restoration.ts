@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { codecs, globalTable, resetApplication, Topology } from "../../../../src/streams/index.ts";
 import { RETRY_MS } from "../../../../src/streams/runtime/clients.ts";
-import { DEFER_MS } from "../../../../src/streams/runtime/state/deferred-store.ts";
 import type { Scenario } from "../scenario.ts";
 import {
   CHANGELOG,
@@ -114,7 +113,6 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
     "after a crash, an instance waits for no timeout and keeps its state",
     async (stage) => {
       const one = await begin(stage);
-      await stage.sleep(DEFER_MS + 50);
       await stage.send("in", "a", 2);
       await stage.sleep(50);
       // The transaction is open.
@@ -122,23 +120,6 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       const again = stage.start("one");
       await stage.until(() => stage.output, [1, 3], 1_000);
       assert.equal(again.app.status().records.restored, 0);
-    },
-  ),
-
-  streamsScenario(
-    "deferred-rows",
-    "rows that a crash keeps from the local store are restored, and a shutdown writes them",
-    async (stage) => {
-      await begin(stage);
-      const crashed = stage.start("one");
-      await stage.send("in", "a", 2);
-      await stage.outputIs(1, 3);
-      assert.equal(crashed.app.status().records.restored, 2);
-      await crashed.app.close();
-      const closed = stage.start("one");
-      await stage.send("in", "a", 4);
-      await stage.outputIs(1, 3, 7);
-      assert.equal(closed.app.status().records.restored, 0);
     },
   ),
 
@@ -283,7 +264,6 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
         const { restored } = one.app.status().records;
         disk.arm(fault, { path: "sums-0" });
         await stage.send("in", "a", 1);
-        await stage.sleep(DEFER_MS + 500);
         await stage.until(() => one.get("a"), ++sum);
         assert(one.app.status().records.restored > restored, fault);
       }

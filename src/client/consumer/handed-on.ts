@@ -10,7 +10,6 @@ import type { Offset } from "../../core/model/ids.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { nameOf, type PartitionState, type Passed } from "./core/partition-state.ts";
 import type { Delivery } from "./core/unacknowledged.ts";
-import { Waypoints } from "./core/waypoints.ts";
 import type { FailureParts } from "./failures.ts";
 import type { GroupOffsets } from "./group/offsets.ts";
 import type { PartitionOffset } from "./types.ts";
@@ -27,7 +26,6 @@ export class HandedOn {
   readonly #parts: HandedOnParts;
   /** By the partition's name, because an acknowledgement can follow a revocation or `close`. */
   readonly #passed = new Map<string, Passed>();
-  readonly #waypoints = new Waypoints(this.#passed);
   readonly #exempt = new WeakSet<object>();
   readonly #stop = new AbortController();
   #commit: Promise<unknown> | undefined;
@@ -56,7 +54,6 @@ export class HandedOn {
     if (from < passed.from) passed.from = from;
     if (end > passed.end) passed.end = end;
     if (delivery.wantsCommit) passed.requestedEnd = passed.end;
-    this.#waypoints.onPassed(end - from);
   }
 
   /** The delivery has failed, was put back or is outstanding, so its acknowledgements may come at any time. */
@@ -83,7 +80,7 @@ export class HandedOn {
     const passed = this.#passed.get(nameOf(messages[0]));
     for (const message of messages) {
       if (this.error !== undefined) break;
-      if (passed !== undefined && this.#isLate(message, passed)) this.#takeBack(message, passed);
+      if (passed !== undefined && this.#isLate(message, passed)) this.#takeBack(message);
       else this.#exempt.add(message);
     }
     if (this.error !== undefined && !this.#isTakingBack) this.#throw();
@@ -117,7 +114,6 @@ export class HandedOn {
     const passed = this.#passed.get(name) ?? { topic, partition, from, end: from, requestedEnd: 0 };
     passed.end = Math.min(passed.end, from);
     passed.requestedEnd = Math.min(passed.requestedEnd, from);
-    this.#waypoints.onRewound(passed, from);
     this.#passed.set(name, passed);
     state.passed = passed;
     return passed;
@@ -134,21 +130,19 @@ export class HandedOn {
     return !deliveries.isDelivering(message);
   }
 
-  #takeBack(late: PartitionOffset, own: Passed): void {
+  /** Any message that was passed may still wait in a buffer, so no shorter range is safe. */
+  #takeBack(late: PartitionOffset): void {
     const { change, cluster, driver, isClosed, offsets } = this.#parts;
-    const startOf = this.#waypoints.before(own, late.offset);
     const states: PartitionState[] = [];
     const ranges: string[] = [];
     for (const [name, passed] of this.#passed) {
       const state = isClosed() ? undefined : driver.core.state(passed.topic, passed.partition);
-      const start = startOf(passed);
-      if (start >= passed.end) continue;
-      const range = `${name} offsets ${start} to ${passed.end - 1}`;
+      const range = `${name} offsets ${passed.from} to ${passed.end - 1}`;
       if (state === undefined) {
         ranges.push(`${range} (no longer assigned, so not taken back)`);
         continue;
       }
-      state.takenBack = start;
+      state.takenBack = passed.from;
       states.push(state);
       ranges.push(`${range} (taking the commit back)`);
     }

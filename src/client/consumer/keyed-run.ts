@@ -233,6 +233,8 @@ export class KeyedRun<Key, Value> {
   ): Promise<Outcome> {
     const { taskOf } = this.#settings;
     const { message, state } = job.item;
+    // A later attempt may acknowledge a copy, which is not exempt.
+    delivery.messages = message;
     let outcome: Outcome = "interrupted";
     const retries = new Retries(this.#parts, this.#settings, delivery, taskOf(state, message), {
       hasMoved: () => window.isObsolete(job),

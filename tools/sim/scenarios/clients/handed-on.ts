@@ -58,22 +58,13 @@ const handsOn = progress(
     await groups.done(consumer.close());
     script.expectEqual("the commits after close", await commitsOf("handing"), [0, 0]);
 
-    await groups.fill("long", 2 * LIMIT_COUNT + 50);
+    await groups.fill("long", LIMIT_COUNT + 50);
     const long = await groups.join("long");
     const all = collect(long);
     await script.wait(15_000);
     await acknowledge(groups, long, all.read.at(-1));
     await groups.done(long.close());
-    script.expectEqual("the commit after a long run", await groups.committed("long"), LIMIT_COUNT);
-
-    await groups.fill("queued", 2 * LIMIT_COUNT + 50, 2);
-    const queued = await groups.join("queued");
-    const backlog = collect(queued);
-    await script.wait(15_000);
-    await acknowledge(groups, queued, backlog.read[0]);
-    await groups.done(backlog.ended);
-    script.expectEqual("the commits after a backlog", await commitsOf("queued"), [0, 0]);
-    await groups.done(queued.close());
+    script.expectEqual("the commit after a long run", await groups.committed("long"), 0);
 
     await groups.fill("ended", 6);
     const unread = await groups.join("ended");
@@ -163,6 +154,23 @@ const inTime = progress(
       await groups.done(consumer.close());
       script.expectEqual(`${name}: the reader`, await groups.done(ended), "none");
     }
+
+    await groups.fill("copying", 6);
+    const copying = await groups.join("copying");
+    let callsCount = 0;
+    const run = errorOf(() =>
+      copying.run({
+        orderBy: "key",
+        concurrency: 4,
+        eachMessage(message) {
+          if (message.offset === 1 && callsCount++ === 0) throw OUTAGE;
+          if (message.offset === 1) copying.acknowledge({ ...message });
+        },
+      }),
+    );
+    await script.wait(10_000);
+    await groups.done(errorOf(() => copying.close()));
+    script.expectEqual("a copy in a retry", [callsCount, await groups.done(run)], [2, "none"]);
 
     await groups.fill("manual", 9);
     const consumer = await groups.join("manual", { enableAutoCommit: false });

@@ -1,5 +1,6 @@
 /** Clocks that are a little ahead, or were ahead long ago, which the wall clock no longer shows. */
 import { expect, test } from "vitest";
+import { Jumps } from "../../../src/streams/core/time/jumps.ts";
 import { codecs, TestDriver, Topology, topic } from "../../../src/streams/topology/index.ts";
 
 const [input, output] = ["in", "out"].map((name) =>
@@ -55,11 +56,17 @@ test("one device that uploads old reports outvotes nobody", async () => {
   expect(await replay(records)).toEqual({ counted: 2, kept: { 'late "offline"': 50 } });
 });
 
-test("redriven records outvote nobody", async () => {
-  const headers = [{ key: "ottla.dlq.redriven.for", value: "test" }];
-  const copies = reports(1, { c: 0, d: 0, e: 0, f: 0 }).map((each) => ({ ...each, headers }));
-  const { kept } = await replay([...reports(1, { a: FAST_MS, b: FAST_MS }), ...copies]);
-  expect(Object.keys(kept)).toEqual(["c", "d", "e", "f"].map((key) => `late "${key}"`));
+test.each([
+  ["ottla.dlq.redriven.for", undefined],
+  ["another", "wrong-time"],
+])("old records with the header %s make a right one %s", (name, reason) => {
+  const entries = reports(1, { right: FAST_MS, a: 0, b: 0, c: 0 }).map(({ key, timestamp }, at) => {
+    const headers = at === 0 ? [] : [{ key: name, value: null }];
+    return { record: { key: Buffer.from(key), offset: at, headers }, timeMs: timestamp };
+  });
+  const limits = { maxAheadMs: 60_000, graceMs: 5_000, expectsFuture: false };
+  const [first] = new Jumps(limits, START_MS, String).judge(entries as never, true);
+  expect(first?.refusal?.reason).toBe(reason);
 });
 
 test("disorder within the grace is no wrong time", async () => {

@@ -45,6 +45,8 @@ export type Item<Key, Value> =
 type Items<Key, Value> = AsyncIterableIterator<Item<Key, Value>> &
   Required<Pick<AsyncIterator<Item<Key, Value>>, "return">>;
 
+type Polled<Taken> = IteratorResult<Taken> | Promise<IteratorResult<Taken>>;
+
 export interface IteratorSettings<Key, Value> {
   /** Without a cursor of its own, an iterator uses the shared one. */
   readonly cursor: Cursor<Key, Value> | undefined;
@@ -152,20 +154,23 @@ export class Iterators<Key, Value> {
   open(settings: IteratorSettings<Key, Value>): {
     readonly items: Items<Key, Value>;
     readonly delivery: Delivery;
+    /** As `items.next`, but without a promise if the item is ready. */
+    readonly poll: () => Polled<Item<Key, Value>>;
   } {
-    const { delivery, end, request } = this.#open(settings);
+    const { delivery, end, poll, request } = this.#open(settings);
     const asker: Asker = { isWaiting: false, held: undefined };
     const items: Items<Key, Value> = {
       next: () => request(asker, true),
       return: () => Promise.resolve(end()),
       [Symbol.asyncIterator]: () => items,
     };
-    return { items, delivery };
+    return { items, delivery, poll: () => poll(asker, true) };
   }
 
-  #open(
-    settings: IteratorSettings<Key, Value>,
-  ): Requests<Item<Key, Value>> & { readonly delivery: Delivery } {
+  #open(settings: IteratorSettings<Key, Value>): Requests<Item<Key, Value>> & {
+    readonly delivery: Delivery;
+    readonly poll: (asker: Asker, isLoop: boolean) => Polled<Item<Key, Value>>;
+  } {
     const { cursor, isHandler = false, limits, signal, yieldsErrors } = settings;
     const { abandoned, change, cluster, commits, group, deliveries, reader, slow } = this.#parts;
     const { acknowledgements, handedOn } = this.#parts;
@@ -223,7 +228,7 @@ export class Iterators<Key, Value> {
       if (!isHandler) this.#limitAttempts(delivery, slow);
       return item;
     };
-    const request = (asker: Asker, isLoop: boolean): Promise<IteratorResult<Item<Key, Value>>> => {
+    const poll = (asker: Asker, isLoop: boolean): Polled<Item<Key, Value>> => {
       const nowMs = cluster.nowMs();
       if (handedOn.error !== undefined && !this.#closed) {
         end();
@@ -254,7 +259,7 @@ export class Iterators<Key, Value> {
         const value =
           isAtLimit(nowMs) || cluster.pace.isSpent(nowMs) ? undefined : taken(asker, nowMs);
         // Fast path: a message that is already decoded is returned without an async function.
-        if (value !== undefined) return Promise.resolve({ done: false, value });
+        if (value !== undefined) return { done: false, value };
       } catch (thrown) {
         end();
         return Promise.reject(thrown);
@@ -267,7 +272,12 @@ export class Iterators<Key, Value> {
         isOver,
       });
     };
-    return { request, end, delivery };
+    return {
+      poll,
+      request: (asker, isLoop) => Promise.resolve(poll(asker, isLoop)),
+      end,
+      delivery,
+    };
   }
 
   /** Throws if the message has spent its attempts. The next loop starts to count again. */

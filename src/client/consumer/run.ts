@@ -156,38 +156,47 @@ export class Runner<Key, Value> {
     const limits = isBatched ? run.limits : undefined;
     const { signal } = failures;
     const settings = { cursor, limits, signal, yieldsErrors: true, isHandler: true };
-    const { delivery, items } = iterators.open(settings);
+    const { delivery, items, poll } = iterators.open(settings);
     delivery.giveUp = () => {
       void items.return();
       slots.release();
       onHung();
     };
-    for await (const item of items) {
-      const state = delivery.state ?? driver.core.state(item.topic, item.partition);
-      // Another worker's handler may have run since the iterator checked the pace.
-      if (slots.hasFree && (cursor === undefined || !cluster.pace.isSpent())) slots.take();
-      else if (state === undefined || !(await retries.takeSlot(state, delivery))) continue;
-      delivery.waiting = false;
-      // A handler may modify its batch, so a retry needs the original list.
-      const kept = "messages" in item ? { ...item, messages: [...item.messages] } : item;
-      let spent: Spent | undefined =
-        item instanceof DeserializationError
-          ? { error: item, attempts: 1 }
-          : slow?.spentOn(delivery);
-      if (spent === undefined) {
-        try {
-          const result = handler(item as Message<Key, Value> | MessageBatch<Key, Value>);
-          if (result !== undefined) await result;
-        } catch (error) {
-          spent = { error, attempts: 1 };
+    // Unlike `for await`, this costs no promise for a message that is ready.
+    try {
+      for (;;) {
+        const polled = poll();
+        const { done, value } = polled instanceof Promise ? await polled : polled;
+        if (done) return;
+        const item: Item<Key, Value> = value;
+        const state = delivery.state ?? driver.core.state(item.topic, item.partition);
+        // Another worker's handler may have run since the iterator checked the pace.
+        if (slots.hasFree && (cursor === undefined || !cluster.pace.isSpent())) slots.take();
+        else if (state === undefined || !(await retries.takeSlot(state, delivery))) continue;
+        delivery.waiting = false;
+        // A handler may modify its batch, so a retry needs the original list.
+        const kept = "messages" in item ? { ...item, messages: [...item.messages] } : item;
+        let spent: Spent | undefined =
+          item instanceof DeserializationError
+            ? { error: item, attempts: 1 }
+            : slow?.spentOn(delivery);
+        if (spent === undefined) {
+          try {
+            const result = handler(item as Message<Key, Value> | MessageBatch<Key, Value>);
+            if (result !== undefined) await result;
+          } catch (error) {
+            spent = { error, attempts: 1 };
+          }
+          // The handler was given up, and another loop has taken over.
+          if (!delivery.open) return;
         }
-        // The handler was given up, and another loop has taken over.
-        if (!delivery.open) return;
+        if (spent === undefined || state === undefined) {
+          delivery.waiting = true;
+          slots.release();
+        } else await retries.recover(delivery, this.#task(state, kept, run), spent);
       }
-      if (spent === undefined || state === undefined) {
-        delivery.waiting = true;
-        slots.release();
-      } else await retries.recover(delivery, this.#task(state, kept, run), spent);
+    } finally {
+      if (delivery.open) void items.return();
     }
   }
 

@@ -205,7 +205,7 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-counts-a-redrive-for-another",
     file: "src/streams/processor/record-times.ts",
-    find: "String(header.value) !== applicationId",
+    find: "textOf(REDRIVEN_FOR_HEADER) !== applicationId",
     replace: "false",
     scenario: "streams-kept-redrive",
     seeds: "cluster",

@@ -27,7 +27,9 @@ export class CopyCheck {
     const { clients, keeper, topics } = this.#parts;
     const { applicationId, entries } = topics.history;
     for (const input of inputs) {
-      const wasMoved = input.offset >= 0 && notedOffset(input.metadata) !== input.offset;
+      // An offset that was deleted, or has expired, counts as moved.
+      const wasMoved =
+        !topics.isInternal(input.topic) && notedOffset(input.metadata) !== input.offset;
       const end = wasMoved ? await keeper.end(signal) : entries.moved(input);
       if (end === undefined) continue;
       this.#moves.set(input.topic, end);

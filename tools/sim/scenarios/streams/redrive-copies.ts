@@ -120,6 +120,17 @@ export const REDRIVE_COPY_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "copy-after-deleted-offsets",
+    "a copy from before a deletion of the offsets does not count beside its original",
+    async (stage) => {
+      await withUnreadCopy(stage);
+      await stage.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 0 }]);
+      await continuesWith(stage, [10, 1]);
+      await redriveStale(stage);
+    },
+  ),
+
+  streamsScenario(
     "copy-of-a-record-that-was-read-again",
     "a record that was kept before a move does not count twice, also after a later restart",
     async (stage) => {

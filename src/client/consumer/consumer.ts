@@ -277,7 +277,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const state = this.#state(target);
     this.#acknowledgements.checkSeek(state, target.offset);
     state.outstanding = undefined;
-    this.#handedOn.forget(state);
+    this.#handedOn.onSeek(state);
     this.#deliveries.forget(state);
     this.#abandoned.forget(state);
     const { deliveredTopicId, failed, topicId } = state;

@@ -64,10 +64,9 @@ export class HandedOn {
     for (const message of "offset" in messages ? [messages] : messages) this.#exempt.add(message);
   }
 
-  /** The application's seek must not be taken back. */
-  forget(state: PartitionState): void {
+  /** After a seek, the partition begins again as if it had returned. */
+  onSeek(state: PartitionState): void {
     state.passed = undefined;
-    this.#passed.delete(nameOf(state));
   }
 
   onCommitRequested(): void {
@@ -111,7 +110,15 @@ export class HandedOn {
   #begin(state: PartitionState, from: Offset): Passed {
     const { partition, topic } = state;
     const name = nameOf(state);
-    const passed = this.#passed.get(name) ?? { topic, partition, from, end: from, requestedEnd: 0 };
+    const passed = this.#passed.get(name) ?? {
+      topic,
+      partition,
+      start: from,
+      from,
+      end: from,
+      requestedEnd: 0,
+    };
+    passed.start = Math.min(passed.start, state.deliveredFrom ?? from);
     passed.end = Math.min(passed.end, from);
     passed.requestedEnd = Math.min(passed.requestedEnd, from);
     this.#passed.set(name, passed);
@@ -130,21 +137,25 @@ export class HandedOn {
     return !deliveries.isDelivering(message);
   }
 
-  /** Any message that was passed may still wait in a buffer, so no shorter range is safe. */
+  /** Any message that was delivered may still wait in a buffer, so no shorter range is safe. */
   #takeBack(late: PartitionOffset): void {
     const { change, cluster, driver, isClosed, offsets } = this.#parts;
     const states: PartitionState[] = [];
     const ranges: string[] = [];
-    for (const [name, passed] of this.#passed) {
-      const state = isClosed() ? undefined : driver.core.state(passed.topic, passed.partition);
-      const range = `${name} offsets ${passed.from} to ${passed.end - 1}`;
-      if (state === undefined) {
-        ranges.push(`${range} (no longer assigned, so not taken back)`);
-        continue;
-      }
-      state.takenBack = passed.from;
+    for (const state of isClosed() ? [] : driver.core.states()) {
+      const passed = this.#passed.get(nameOf(state));
+      const start = Math.min(passed?.start ?? Infinity, state.deliveredFrom ?? Infinity);
+      if (start === Infinity) continue;
+      state.takenBack = start;
+      // A commit in flight may be about to overwrite it.
+      state.committed = undefined;
       states.push(state);
-      ranges.push(`${range} (taking the commit back)`);
+      ranges.push(`${nameOf(state)} from offset ${start} (taking the commit back)`);
+    }
+    const assigned = new Set(states.map(nameOf));
+    for (const [name, { start }] of this.#passed) {
+      if (!assigned.has(name))
+        ranges.push(`${name} from offset ${start} (no longer assigned, so not taken back)`);
     }
     const problem =
       "the message was acknowledged after its loop or handler had gone on, so it could have been committed before it was processed";

@@ -459,6 +459,7 @@ function recordDelivery(delivery: Delivery, span: Span<unknown, unknown>, from: 
   delivery.state = state;
   delivery.serial = ++state.deliveriesCount;
   delivery.from = from;
+  if (from < (state.deliveredFrom ?? Infinity)) state.deliveredFrom = from;
   delivery.end = from + 1;
   delivery.jumps = undefined;
   delivery.acknowledged = undefined;

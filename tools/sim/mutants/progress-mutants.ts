@@ -125,7 +125,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: "consumer-commits-what-a-loop-handed-on",
     file: "src/client/consumer/handed-on.ts",
-    find: "state.takenBack = passed.from;",
+    find: "state.takenBack = start;",
     replace: "",
     scenario: "loop-that-hands-on",
     seeds: "cluster",

@@ -41,6 +41,8 @@ export interface PendingWindow {
 export interface Passed {
   readonly topic: string;
   readonly partition: number;
+  /** The smallest offset that was delivered. A retry can hand on a message before `from`. */
+  start: Offset;
   from: Offset;
   end: Offset;
   /** How far `commit()` has covered them. */
@@ -87,6 +89,8 @@ export class PartitionState {
   passed: Passed | undefined;
   /** Set once the passed offsets have proved not to be processed. No commit goes beyond it. */
   takenBack: Offset | undefined;
+  /** The smallest offset that was delivered. */
+  deliveredFrom: Offset | undefined;
   /** How many messages and batches were delivered. */
   deliveriesCount = 0;
   /** Bytes of this partition's batches in the fetch buffer. */

@@ -43,7 +43,7 @@ const handsOn = progress(
     const first = await acknowledge(groups, consumer, { ...(read[3] as Read) });
     script.expectEqual("an error before the commits are back", first, "none");
     const late = await groups.done(ended);
-    for (const range of ["handing-0 offsets 0 to 5", "handing-1 offsets 0 to 5"]) {
+    for (const range of ["handing-0 from offset 0", "handing-1 from offset 0"]) {
       script.expectEqual(`the error names ${range}`, late.includes(range), true);
     }
     script.expectEqual("the commits when it fails", await commitsOf("handing"), [0, 0]);
@@ -92,7 +92,7 @@ const lateAnywhere = progress(
       await script.wait(2_000);
       await groups.done(consumer[name]());
       const late = await acknowledge(groups, consumer, read[0]);
-      const range = `${name}-0 offsets 0 to 3 (no longer assigned`;
+      const range = `${name}-0 from offset 0 (no longer assigned`;
       script.expectEqual(`the range after ${name}`, late.includes(range), true);
       await groups.done(consumer.close());
     }
@@ -109,7 +109,7 @@ const lateAnywhere = progress(
     await acknowledge(groups, mixed, read[0]);
     script.expectEqual("its repeat", isLate(await groups.done(ended)), true);
     await groups.done(mixed.close());
-    script.expectEqual("the commit after next()", await groups.committed("mixed"), 1);
+    script.expectEqual("the commit after next()", await groups.committed("mixed"), 0);
 
     const modes = { plain: {}, keyed: { orderBy: "key", concurrency: 2 } } as const;
     for (const [name, options] of Object.entries(modes)) {
@@ -123,6 +123,28 @@ const lateAnywhere = progress(
       script.expectEqual(`${name}: the run`, [isLate(error), chunk.length], [true, 4]);
       await groups.done(consumer.close());
       script.expectEqual(`${name}: the commit`, await groups.committed(name), 0);
+    }
+
+    for (const [mode, options] of Object.entries(modes)) {
+      const name = `retried-${mode}`;
+      await groups.fill(name, 6);
+      const consumer = await groups.join(name);
+      const chunk: Read[] = [];
+      let callsCount = 0;
+      const eachMessage = (message: Read): void => {
+        if (callsCount++ === 0) throw OUTAGE;
+        chunk.push(message);
+      };
+      const ended = errorOf(() => consumer.run({ ...options, eachMessage }));
+      await script.wait(10_000);
+      await acknowledge(
+        groups,
+        consumer,
+        chunk.find(({ offset }) => offset === 3),
+      );
+      script.expectEqual(`${name}: the run`, isLate(await groups.done(ended)), true);
+      script.expectEqual(`${name}: the commit`, await groups.committed(name), 0);
+      await groups.done(consumer.close());
     }
   },
 );

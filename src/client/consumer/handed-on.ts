@@ -108,16 +108,8 @@ export class HandedOn {
 
   /** A partition that has returned starts at its commit, so its later messages are no longer passed. */
   #begin(state: PartitionState, from: Offset): Passed {
-    const { partition, topic } = state;
     const name = nameOf(state);
-    const passed = this.#passed.get(name) ?? {
-      topic,
-      partition,
-      start: from,
-      from,
-      end: from,
-      requestedEnd: 0,
-    };
+    const passed = this.#passed.get(name) ?? { start: from, from, end: from, requestedEnd: 0 };
     passed.start = Math.min(passed.start, state.deliveredFrom ?? from);
     passed.end = Math.min(passed.end, from);
     passed.requestedEnd = Math.min(passed.requestedEnd, from);

@@ -39,8 +39,6 @@ export interface PendingWindow {
 
 /** Spans the offsets that loops and handlers have finished by going on, without `acknowledge`. */
 export interface Passed {
-  readonly topic: string;
-  readonly partition: number;
   /** The smallest offset that was delivered. A retry can hand on a message before `from`. */
   start: Offset;
   from: Offset;

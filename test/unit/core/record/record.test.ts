@@ -125,14 +125,14 @@ describe("a sealed batch", () => {
     );
   });
 
-  it("holds text of any script and length as UTF-8", () => {
+  it("holds text of any script and length as UTF-8", async () => {
     const text = fc.oneof(
       fc.string({ maxLength: 60, size: "max" }),
       fc.string({ unit: "grapheme" }),
     );
     const field = fc.tuple(text, text).map(([start, end]) => start + end);
     const bytesOf = (value: string) => new TextEncoder().encode(value);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(field, field, field), { minLength: 1 }), (records) => {
         const builder = new BatchBuilder(0);
         for (const [key, value, name] of records)

@@ -117,6 +117,14 @@ export const STREAMS_OPERATION_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-overlooks-deleted-offsets",
+    file: "src/streams/runtime/copy-check.ts",
+    find: "!topics.isInternal(input.topic)",
+    replace: "input.offset >= 0",
+    scenario: "streams-copy-after-deleted-offsets",
+    seeds: "cluster",
+  },
+  {
     name: "streams-forgets-a-move",
     file: "src/streams/runtime/copy-check.ts",
     find: "wasMoved && topics.hasLedger",

@@ -1,7 +1,7 @@
 /** The picture of twelve brokers in Chromium. `SCREENSHOTS` names a directory for pictures. */
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
-import type * as contract from "../../src/api/http/v1/contract.ts";
+import type * as contract from "../../console/lib/contract.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { accessibilityViolations, LAPTOP, launchBrowser, openTab, PHONE } from "./browser.ts";

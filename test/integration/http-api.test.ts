@@ -1,8 +1,14 @@
 /** `/api/v1` against a real cluster. Requests go to one broker, and partitions lie on all three. */
 
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import * as clusterApi from "../../src/api/http/v1/cluster-contract.ts";
 import * as contract from "../../src/api/http/v1/contract.ts";
+import * as groupsApi from "../../src/api/http/v1/groups-contract.ts";
+import * as produceApi from "../../src/api/http/v1/produce-contract.ts";
+import * as recordsApi from "../../src/api/http/v1/records-contract.ts";
 import { ReplicaSample, Trace } from "../../src/api/http/v1/replicas-contract.ts";
+import * as topicsApi from "../../src/api/http/v1/topics-contract.ts";
+import * as transactionsApi from "../../src/api/http/v1/transactions-contract.ts";
 import { Consumer, Producer } from "../../src/client/index.ts";
 import { compareText } from "../../src/core/base/text.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
@@ -22,7 +28,7 @@ afterAll(() => cluster.stop());
 const api = (request: string, body?: unknown, headers?: Record<string, string>) =>
   callApi(cluster.httpUrl, request, body, headers);
 const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: 20_000, interval: 20 });
-const valuesOf = ({ records }: { records: readonly contract.TopicRecord[] }) =>
+const valuesOf = ({ records }: { records: readonly recordsApi.TopicRecord[] }) =>
   records.map(({ value }) => value);
 const numbers = (from: number, to: number) =>
   Array.from({ length: to - from }, (_, at) => from + at);
@@ -49,7 +55,7 @@ async function newTopic(
 async function allPages(path: string): Promise<number[]> {
   const found: number[] = [];
   for (let cursor = "", done = false; !done;) {
-    const page = contract.RecordPage.parse((await api(`GET ${path}${cursor}`)).json);
+    const page = recordsApi.RecordPage.parse((await api(`GET ${path}${cursor}`)).json);
     found.push(...ns(page));
     [cursor, done] = [`&cursor=${page.cursor}`, page.done];
   }
@@ -135,7 +141,7 @@ describe("writing records", () => {
     }));
     for (const acks of ["all", "1", "0"]) {
       const { json } = await api(`POST ${path}?acks=${acks}`, records);
-      expect(contract.ProduceResponse.parse(json).results).toMatchObject(expected);
+      expect(produceApi.ProduceResponse.parse(json).results).toMatchObject(expected);
     }
     await eventually(async () => expect((await api("GET /topics/keyed")).json.records).toBe(80));
   });
@@ -236,7 +242,7 @@ describe("administration", () => {
     await newTopic("admin-b", 3, numbered(0, 6), { "retention.ms": 86_400_000 });
     await newTopic("admin-a", 1);
     expect((await api("POST /topics", { name: "admin-a" })).status).toBe(409);
-    const page = contract.TopicPage.parse((await api("GET /topics?search=ADMIN&offset=1")).json);
+    const page = topicsApi.TopicPage.parse((await api("GET /topics?search=ADMIN&offset=1")).json);
     expect(page).toMatchObject({
       total: 2,
       topics: [{ name: "admin-b", partitions: 3, records: 6 }],
@@ -244,11 +250,11 @@ describe("administration", () => {
     const deleted = await api("DELETE /topics/admin-b/records?partition=2&before=1");
     expect(deleted.json).toEqual({ partitions: [{ partition: 2, logStartOffset: 1 }] });
     const listed = await api("GET /topics/admin-b/partitions?offset=2");
-    const [partition] = contract.PartitionPage.parse(listed.json).partitions;
+    const [partition] = topicsApi.PartitionPage.parse(listed.json).partitions;
     expect(partition).toMatchObject({ partition: 2, logStartOffset: 1, highWatermark: 2 });
     expect(partition?.replicaSizes.map(({ brokerId }) => brokerId)).toEqual([1, 2, 3]);
     const configs = { "retention.ms": null, "cleanup.policy": "compact" };
-    const changed = contract.Settings.parse(
+    const changed = topicsApi.Settings.parse(
       (await api("PATCH /topics/admin-b/configs", { configs, confirm: true })).json,
     );
     expect(changed.configs.filter(({ overridden }) => overridden)).toMatchObject([
@@ -258,18 +264,18 @@ describe("administration", () => {
   });
 
   test("describes the cluster and any of its brokers", async () => {
-    const described = contract.Cluster.parse((await api("GET /cluster")).json);
+    const described = clusterApi.Cluster.parse((await api("GET /cluster")).json);
     expect(described).toMatchObject({
       problems: [],
       bootstrap: { grpc: cluster.bootstrapServers },
     });
     for (const { traffic } of described.brokers) expect(traffic?.recordsIn).toBeGreaterThan(0);
-    const { logDirs } = contract.LogDirs.parse((await api("GET /brokers/3/log-dirs")).json);
+    const { logDirs } = clusterApi.LogDirs.parse((await api("GET /brokers/3/log-dirs")).json);
     expect(logDirs.map(({ path }) => path)).toEqual(cluster.logDirsOf(3));
-    const { disks } = contract.Disks.parse((await api("GET /cluster/disks")).json);
+    const { disks } = clusterApi.Disks.parse((await api("GET /cluster/disks")).json);
     expect(disks.map(({ path }) => path)).toEqual([1, 2, 3].flatMap((id) => cluster.logDirsOf(id)));
     expect(disks[2]).toMatchObject({ totalBytes: logDirs[0]?.totalBytes, offline: false });
-    const { configs } = contract.Settings.parse((await api("GET /brokers/2/configs")).json);
+    const { configs } = topicsApi.Settings.parse((await api("GET /brokers/2/configs")).json);
     expect(configs.find(({ key }) => key === "node.id")?.value).toBe("2");
   });
 
@@ -277,17 +283,17 @@ describe("administration", () => {
     await newTopic("billed", 3, numbered(0, 9));
     const reset = (body: object) => api("POST /groups/a%2Fb/reset-offsets", body);
     const toOne = { to: { type: "offset", offset: 1 }, topics: [{ topic: "billed" }] };
-    const plan = contract.ResetPlan.parse((await reset(toOne)).json);
+    const plan = groupsApi.ResetPlan.parse((await reset(toOne)).json);
     expect(plan.offsets[0]).toMatchObject({ currentOffset: null, newOffset: 1, newLag: 2 });
     expect((await api("GET /groups/a%2Fb")).status).toBe(404);
     await reset({ ...toOne, execute: true });
-    const group = contract.Group.parse((await api("GET /groups/-?id=a/b")).json);
+    const group = groupsApi.Group.parse((await api("GET /groups/-?id=a/b")).json);
     expect(group).toMatchObject({
       lag: 6,
       findings: [{ kind: "no-members" }, { kind: "waiting" }],
     });
     expect(group.lagMs).toBeGreaterThan(59_000);
-    const { groups } = contract.GroupPage.parse((await api("GET /groups?state=Empty")).json);
+    const { groups } = groupsApi.GroupPage.parse((await api("GET /groups?state=Empty")).json);
     expect(groups).toMatchObject([{ groupId: "a/b", lag: 6, topics: ["billed"] }]);
     await newTopic("rebilled", 1, { value: "one" });
     expect((await api("GET /groups?topic=rebilled")).json).toMatchObject({ groups: [], total: 0 });
@@ -312,7 +318,7 @@ describe("administration", () => {
       await transaction.send({ topic: "paid", value: "open" });
       expect(await read("isolation=read_uncommitted")).toEqual(["plain", "open"]);
       expect(await read("")).toEqual(["plain"]);
-      const listed = contract.TransactionPage.parse(
+      const listed = transactionsApi.TransactionPage.parse(
         (await api("GET /transactions?state=Ongoing")).json,
       );
       expect(listed.transactions).toMatchObject([
@@ -354,7 +360,7 @@ test("a tail resumes on another broker when its own dies, and misses nothing", a
   await eventually(() => expect(after.records).toHaveLength(30));
   expect([...ns(before), ...ns(after)].sort((left, right) => left - right)).toEqual(numbers(0, 60));
   await eventually(async () => {
-    const { problems } = contract.Cluster.parse((await api("GET /cluster")).json);
+    const { problems } = clusterApi.Cluster.parse((await api("GET /cluster")).json);
     const kinds = problems.map(({ kind }) => kind);
     expect(kinds).toEqual(["broker-fenced", "voter-missing", "under-replicated"]);
   });

@@ -1,7 +1,7 @@
 /** What a read over HTTP does when its topic changes between two pages. */
 
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { RecordPage, type TopicRecord } from "../../src/api/http/v1/contract.ts";
+import { RecordPage, type TopicRecord } from "../../src/api/http/v1/records-contract.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { callApi, openTail } from "../support/http-api.ts";

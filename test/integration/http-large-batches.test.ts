@@ -2,7 +2,7 @@
 
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { RecordPage } from "../../src/api/http/v1/contract.ts";
+import type { RecordPage } from "../../src/api/http/v1/records-contract.ts";
 import { BATCH_HEADER_BYTES } from "../../src/core/record/batch.ts";
 import { batchOf } from "../../tools/fuzz/cost/batches.ts";
 import { Target, TOPIC } from "../../tools/fuzz/cost/target.ts";

@@ -1,6 +1,7 @@
 /** Records with schemas in `/api/v1`. Schemas are registered on one broker and used on the others. */
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { RecordPage, Subject, SubjectPage } from "../../src/api/http/v1/contract.ts";
+import { RecordPage } from "../../src/api/http/v1/records-contract.ts";
+import { Subject, SubjectPage } from "../../src/api/http/v1/subjects-contract.ts";
 import { frame, frameInHeader } from "../../src/schema/framing.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { callApi, openTail } from "../support/http-api.ts";

@@ -1,5 +1,5 @@
 /** A small client of `/api/v1` for tests. */
-import type { TailEvent } from "../../src/api/http/v1/contract.ts";
+import type { TailEvent } from "../../src/api/http/v1/records-contract.ts";
 
 export interface Answer {
   readonly status: number;

@@ -115,6 +115,15 @@ export class Exchange {
     return this.request.headers.accept?.toLowerCase().includes(mediaType) === true;
   }
 
+  /** Adds a `Warning` header. Its text is a JSON string in ASCII, so that it can quote any name. */
+  warn(text: string): void {
+    const ascii = JSON.stringify(text).replace(
+      /[^ -~]/g,
+      (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    );
+    this.response.appendHeader("warning", `299 - ${ascii}`);
+  }
+
   abort(): void {
     this.#ended.abort(ENDED);
     this.#receiving.abort(ENDED);

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { HttpError, invalid, shown } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
 import { bodyText, JSON_TYPE, parseBody, validated } from "../json-body.ts";
-import { ApiInfo } from "./contract.ts";
+import { ApiInfo } from "./cluster-contract.ts";
 import { BASE_PATH, openApiDocument } from "./openapi.ts";
 import { type Route, route, SENT } from "./route.ts";
 import { ACCESS_ROUTES } from "./routes/access.ts";

@@ -2,15 +2,34 @@
 import { z } from "zod";
 import { JSON_TYPE } from "../json-body.ts";
 import * as accessContract from "./access-contract.ts";
+import * as clusterContract from "./cluster-contract.ts";
 import * as contract from "./contract.ts";
+import * as groupsContract from "./groups-contract.ts";
+import * as produceContract from "./produce-contract.ts";
+import * as recordsContract from "./records-contract.ts";
 import type { Route } from "./route.ts";
+import * as subjectsContract from "./subjects-contract.ts";
+import * as topicsContract from "./topics-contract.ts";
+import * as transactionsContract from "./transactions-contract.ts";
 
 export const BASE_PATH = "/api/v1";
 
 type Json = Record<string, unknown>;
 
+const CONTRACTS = [
+  contract,
+  accessContract,
+  clusterContract,
+  topicsContract,
+  subjectsContract,
+  groupsContract,
+  transactionsContract,
+  produceContract,
+  recordsContract,
+];
+
 const NAMES = new Map<unknown, string>(
-  Object.entries({ ...contract, ...accessContract }).map(([name, each]) => [each, name]),
+  CONTRACTS.flatMap((each) => Object.entries(each)).map(([name, each]) => [each, name]),
 );
 
 export function openApiDocument(routes: readonly Route[], version: string): Json {

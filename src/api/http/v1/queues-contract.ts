@@ -1,6 +1,8 @@
 /** The requests and responses of the routes for queues. The console imports their types. */
 import { z } from "zod";
-import { GroupPage, GroupSummary, GroupsQuery, IdQuery, TopicRecord, whole } from "./contract.ts";
+import { IdQuery, whole } from "./contract.ts";
+import { GroupPage, GroupSummary, GroupsQuery } from "./groups-contract.ts";
+import { TopicRecord } from "./records-contract.ts";
 
 const count = z.int().min(0);
 const letter = { partition: count.max(0x7fff_ffff), offset: count };

@@ -1,6 +1,8 @@
 /** The requests and responses of the routes that show replication. The console imports their types. */
 import { z } from "zod";
-import { Broker, GroupState, PageQuery } from "./contract.ts";
+import { Broker } from "./cluster-contract.ts";
+import { PageQuery } from "./contract.ts";
+import { GroupState } from "./groups-contract.ts";
 
 const int = z.int();
 

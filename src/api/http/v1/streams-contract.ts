@@ -1,7 +1,10 @@
 /** The requests and responses of the routes for streams applications. The console imports their types. */
 import { z } from "zod";
+import { OUTCOMES } from "../../../core/model/outcome.ts";
 import { KEPT_REASONS } from "../../../streams/core/kept-records.ts";
-import { GroupPage, GroupsQuery, TopicRecord, whole } from "./contract.ts";
+import { whole } from "./contract.ts";
+import { GroupPage, GroupsQuery } from "./groups-contract.ts";
+import { TopicRecord } from "./records-contract.ts";
 
 const count = z.int().min(0);
 const taskStates = ["running", "restoring", "waiting", "behind", "stopped", "unknown"] as const;
@@ -121,7 +124,7 @@ export const KeptRedrive = KeptDiscard.extend({
 export type KeptRedrive = z.infer<typeof KeptRedrive>;
 
 export const KeptChange = z.object({
-  outcome: z.enum(["done", "nothing", "partly", "refused"]),
+  outcome: z.enum(OUTCOMES),
   count: count.describe("Records that were sent back or discarded"),
   problems: z.array(z.string()).describe("Why records stay, and other warnings"),
 });

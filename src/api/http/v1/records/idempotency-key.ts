@@ -12,8 +12,8 @@ import {
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { invalid } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
-import type { ProduceQuery } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
+import type { ProduceQuery } from "../produce-contract.ts";
 import type { InputRecord } from "./record-input.ts";
 
 interface Write {

@@ -10,7 +10,7 @@ import { type Framed, SCHEMA_ID_HEADERS, unframe } from "../../../../schema/fram
 import type { SchemaWorker } from "../../../../schema/worker.ts";
 import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
 import type { RegistrySession } from "../../../services/registry/registry.ts";
-import type { RecordSchema } from "../contract.ts";
+import type { RecordSchema } from "../subjects-contract.ts";
 
 export type Part = "key" | "value";
 

@@ -5,7 +5,7 @@ import { SchemaError } from "../../../../core/model/schema-types.ts";
 import { frame, SCHEMA_ID_HEADERS } from "../../../../schema/framing.ts";
 import { HttpError, invalid } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
-import type { ProduceQuery } from "../contract.ts";
+import type { ProduceQuery } from "../produce-contract.ts";
 import { asApiError, openRegistry } from "../routes/subjects.ts";
 import type { Part } from "./record-decoder.ts";
 import type { InputRecord } from "./record-input.ts";

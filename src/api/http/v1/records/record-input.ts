@@ -6,7 +6,8 @@ import type { PlainRecord } from "../../../services/gateway/produce.ts";
 import { HttpError, invalid } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
 import { checkJson, validated } from "../../json-body.ts";
-import { type Encoding, NewRecord } from "../contract.ts";
+import { NewRecord } from "../produce-contract.ts";
+import type { Encoding } from "../records-contract.ts";
 import { type Envelope, MEMBERS_COUNT, parseEnvelope } from "./record-envelope.ts";
 
 export interface InputRecord extends PlainRecord {

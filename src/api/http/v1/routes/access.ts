@@ -206,7 +206,7 @@ export const ACCESS_ROUTES: readonly Route[] = [
     handle: async (call) => {
       await withAdmin(call, (admin) => admin.alterClientQuotas([call.body]));
       for (const warning of quotaWarnings(call.body.entity, call.body.values))
-        call.exchange.response.appendHeader("warning", `299 - "${warning}"`);
+        call.exchange.warn(warning);
     },
   }),
   route({

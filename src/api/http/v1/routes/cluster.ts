@@ -20,9 +20,11 @@ import { lagOf, stateOf, tally } from "../../../services/inspect/cluster-tally.t
 import { hostName } from "../../browser-checks.ts";
 import { errorBody, HttpError, shown } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
-import { type ApiError, Cluster, type Disk, Disks, LogDirs, Settings } from "../contract.ts";
+import { Cluster, type Disk, Disks, LogDirs } from "../cluster-contract.ts";
+import type { ApiError } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
 import { type Call, type Route, route } from "../route.ts";
+import { Settings } from "../topics-contract.ts";
 import { settingsOf } from "./settings.ts";
 
 const BROKER_CALL_MS = 5_000;

@@ -14,16 +14,15 @@ import {
   groupFacts,
 } from "../../../services/inspect/group-facts.ts";
 import { resetOffsets } from "../../../services/inspect/reset-offsets.ts";
+import { IdPageQuery, IdQuery } from "../contract.ts";
 import {
   DeleteGroupQuery,
   Group,
   GroupPage,
   GroupsQuery,
-  IdPageQuery,
-  IdQuery,
   OffsetReset,
   ResetPlan,
-} from "../contract.ts";
+} from "../groups-contract.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
 

@@ -1,8 +1,9 @@
 /** Mirrored topics in the HTTP API. */
 
-import { MirrorPage, PageQuery, UncopiedPage } from "../contract.ts";
+import { PageQuery } from "../contract.ts";
 import { pageOf } from "../paging.ts";
 import { type Route, route } from "../route.ts";
+import { MirrorPage, UncopiedPage } from "../topics-contract.ts";
 
 export const MIRROR_ROUTES: readonly Route[] = [
   route({

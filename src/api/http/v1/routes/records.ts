@@ -17,14 +17,7 @@ import { type ServerEvent, sendEvents } from "../../event-stream.ts";
 import { type Exchange, JSON_HEADERS } from "../../exchange.ts";
 import { bodyText, JSON_TYPE } from "../../json-body.ts";
 import { requireQuota } from "../../quota.ts";
-import {
-  NewRecord,
-  ProduceQuery,
-  ProduceResponse,
-  RecordPage,
-  RecordsQuery,
-  TailEvent,
-} from "../contract.ts";
+import { NewRecord, ProduceQuery, ProduceResponse } from "../produce-contract.ts";
 import { IDEMPOTENCY_KEY, withIdempotencyKey } from "../records/idempotency-key.ts";
 import { RecordDecoder } from "../records/record-decoder.ts";
 import { encodeRecords } from "../records/record-encoder.ts";
@@ -36,6 +29,7 @@ import {
   recordsOfLines,
 } from "../records/record-input.ts";
 import { recordsJson } from "../records/record-output.ts";
+import { RecordPage, RecordsQuery, TailEvent } from "../records-contract.ts";
 import { type Call, type Route, route, SENT } from "../route.ts";
 import { openRegistry } from "./subjects.ts";
 

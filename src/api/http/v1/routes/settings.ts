@@ -1,7 +1,7 @@
 /** Settings of topics and brokers, as `/api/v1` shows them. */
 import type { Admin, ConfigResource } from "../../../../client/index.ts";
 import { configKeys } from "../../../../core/config/definitions.ts";
-import type { Settings } from "../contract.ts";
+import type { Settings } from "../topics-contract.ts";
 
 export async function settingsOf(admin: Admin, resource: ConfigResource): Promise<Settings> {
   const [described] = await admin.describeConfigs([resource]);

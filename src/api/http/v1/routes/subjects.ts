@@ -11,9 +11,9 @@ import { qualify } from "../../../../core/registry/subjects.ts";
 import type { Version } from "../../../../core/registry/types.ts";
 import { HttpError } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
-import { Subject, SubjectPage, SubjectsQuery } from "../contract.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Route, route } from "../route.ts";
+import { Subject, SubjectPage, SubjectsQuery } from "../subjects-contract.ts";
 
 export const SUBJECT_ROUTES: readonly Route[] = [
   route({

@@ -16,6 +16,10 @@ import { tally } from "../../../services/inspect/cluster-tally.ts";
 import { fetchUsage, holdUsage, totalUsage } from "../../../services/inspect/topic-usage.ts";
 import { invalid } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
+import { PageQuery } from "../contract.ts";
+import { countsAsInternal } from "../internal.ts";
+import { matches, pageOf } from "../paging.ts";
+import { type Call, type Route, route } from "../route.ts";
 import {
   CreatedTopic,
   DeletedRecords,
@@ -23,17 +27,13 @@ import {
   EndHoldQuery,
   NewPartitions,
   NewTopic,
-  PageQuery,
   PartitionPage,
   Settings,
   SettingsChange,
   Topic,
   TopicPage,
   TopicsQuery,
-} from "../contract.ts";
-import { countsAsInternal } from "../internal.ts";
-import { matches, pageOf } from "../paging.ts";
-import { type Call, type Route, route } from "../route.ts";
+} from "../topics-contract.ts";
 import { settingsOf } from "./settings.ts";
 
 /** How long a change may take to reach this broker's metadata before the response leaves anyway. */

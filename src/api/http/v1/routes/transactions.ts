@@ -1,8 +1,9 @@
 /** The routes that administer transactions. */
 import type { TransactionDescription } from "../../../../client/index.ts";
-import { IdQuery, Transaction, TransactionPage, TransactionsQuery } from "../contract.ts";
+import { IdQuery } from "../contract.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Route, route } from "../route.ts";
+import { Transaction, TransactionPage, TransactionsQuery } from "../transactions-contract.ts";
 
 export const TRANSACTION_ROUTES: readonly Route[] = [
   route({

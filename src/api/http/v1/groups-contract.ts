@@ -1,0 +1,147 @@
+/** The requests and responses of `/api/v1` for groups. */
+import { z } from "zod";
+import {
+  flag,
+  IdQuery,
+  int,
+  int32,
+  page,
+  paging,
+  search,
+  timeMs,
+  topicPartition,
+} from "./contract.ts";
+
+export const GroupState = z.enum([
+  "Empty",
+  "PreparingRebalance",
+  "CompletingRebalance",
+  "Assigning",
+  "Reconciling",
+  "Stable",
+  "Dead",
+]);
+export type GroupState = z.infer<typeof GroupState>;
+
+export const GroupType = z.enum(["classic", "consumer", "share"]);
+export type GroupType = z.infer<typeof GroupType>;
+
+export const GroupsQuery = z.strictObject({
+  ...paging,
+  search,
+  state: GroupState.optional(),
+  type: GroupType.optional(),
+  topic: z.string().optional().describe("Only groups that read this topic, with their lag in it"),
+});
+
+export const GroupSummary = z.object({
+  groupId: z.string(),
+  type: GroupType,
+  state: GroupState,
+  protocolType: z.string(),
+  members: int,
+  topics: z.array(z.string()),
+  lag: int.nullable().describe("In records; null if unknown"),
+});
+export type GroupSummary = z.infer<typeof GroupSummary>;
+
+/** `GET /api/v1/groups` */
+export const GroupPage = z.object({
+  groups: z.array(GroupSummary),
+  complete: z.boolean().describe("False if a coordinator did not answer"),
+  ...page,
+});
+export type GroupPage = z.infer<typeof GroupPage>;
+
+export const GroupMember = z.object({
+  memberId: z.string(),
+  groupInstanceId: z.string().nullable(),
+  clientId: z.string(),
+  host: z.string(),
+  topics: z.array(z.string()),
+  assignment: z.array(z.object(topicPartition)),
+  waitsFor: z.enum(["join", "sync"]).nullable(),
+  protocol: GroupType.optional().describe("Absent in a classic group, as are the fields below"),
+  memberEpoch: int.optional(),
+  pattern: z.string().nullable().optional().describe("The RE2 pattern of the subscription"),
+  targetAssignment: z.array(z.object(topicPartition)).optional(),
+  revoking: z
+    .array(z.object(topicPartition))
+    .optional()
+    .describe("Partitions that the member must give up and still owns"),
+});
+export type GroupMember = z.infer<typeof GroupMember>;
+
+export const GroupPartition = z.object({
+  ...topicPartition,
+  currentOffset: int.nullable().describe("The start offset in a share group"),
+  committedAtMs: timeMs.nullable(),
+  logStartOffset: int.nullable(),
+  logEndOffset: int.nullable(),
+  lag: int.nullable(),
+  lagMs: int.nullable().describe("Age of the oldest unconsumed record; 0 without lag"),
+  memberId: z.string().nullable(),
+});
+export type GroupPartition = z.infer<typeof GroupPartition>;
+
+/** `GET /api/v1/groups/{group}`. `offset` and `limit` page through `partitions`. */
+export const Group = z.object({
+  groupId: z.string(),
+  type: GroupType,
+  state: GroupState,
+  sinceMs: timeMs.nullable(),
+  protocolType: z.string(),
+  protocol: z.string().describe("The assignor"),
+  generationId: int.describe("The group epoch in a consumer or share group"),
+  assignmentEpoch: int
+    .optional()
+    .describe("The group epoch of the target assignment; absent in a classic group"),
+  leader: z.string().describe("The member id of the group leader"),
+  coordinator: int,
+  members: z.array(GroupMember),
+  lag: int.nullable().describe("Over all partitions"),
+  lagMs: int.nullable().describe("The largest on this page"),
+  streamsApplication: z.boolean().describe("Whether /streams/{group} describes it too"),
+  findings: z
+    .array(z.object({ kind: z.string(), sentence: z.string() }))
+    .describe("Whether the group makes progress, and if not, why"),
+  partitions: z.array(GroupPartition),
+  ...page,
+});
+export type Group = z.infer<typeof Group>;
+
+/** `POST /api/v1/groups/{group}/reset-offsets` */
+export const OffsetReset = z.strictObject({
+  to: z.discriminatedUnion("type", [
+    z.strictObject({ type: z.enum(["earliest", "latest", "current"]) }),
+    z.strictObject({ type: z.literal("offset"), offset: int.min(0) }),
+    z.strictObject({ type: z.literal("timestamp"), timestampMs: timeMs.min(0) }),
+    z.strictObject({ type: z.literal("shift"), by: int }),
+  ]),
+  topics: z
+    .array(z.strictObject({ topic: z.string(), partitions: z.array(int32).min(1).optional() }))
+    .min(1)
+    .optional()
+    .describe("Default: every partition with a committed offset"),
+  execute: z.boolean().optional().describe("Without it, the response is a preview"),
+});
+export type OffsetReset = z.infer<typeof OffsetReset>;
+
+export const ResetPlan = z.object({
+  groupId: z.string(),
+  executed: z.boolean(),
+  offsets: z.array(
+    z.object({
+      ...topicPartition,
+      currentOffset: int.nullable(),
+      newOffset: int,
+      newLag: int,
+      note: z.string().describe("Why the offset differs from the requested one"),
+    }),
+  ),
+});
+export type ResetPlan = z.infer<typeof ResetPlan>;
+
+export const DeleteGroupQuery = IdQuery.extend({
+  deleteConfigs: flag.optional().describe("Also remove the group's settings"),
+});

@@ -1,0 +1,53 @@
+/** The requests and responses of `/api/v1` for schemas. */
+import { z } from "zod";
+import { flag, int, page, paging, search } from "./contract.ts";
+
+export const SchemaType = z.enum(["AVRO", "JSON", "PROTOBUF"]);
+export type SchemaType = z.infer<typeof SchemaType>;
+
+export const SubjectsQuery = z.strictObject({
+  ...paging,
+  search,
+  deleted: flag.default(false).describe("Include subjects whose versions are all soft-deleted"),
+});
+
+export const SubjectVersion = z.object({
+  version: int,
+  id: int,
+  guid: z.string(),
+  type: SchemaType,
+  deleted: z.boolean(),
+});
+export type SubjectVersion = z.infer<typeof SubjectVersion>;
+
+export const SubjectSummary = z.object({
+  name: z.string(),
+  latest: SubjectVersion.describe("A deleted one only if all are deleted"),
+  versionsCount: int.describe("Without deleted versions"),
+  compatibility: z.string().describe("The level that applies"),
+  overridden: z.boolean().describe("The level is set on this subject"),
+});
+export type SubjectSummary = z.infer<typeof SubjectSummary>;
+
+/** `GET /api/v1/subjects` */
+export const SubjectPage = z.object({
+  subjects: z.array(SubjectSummary),
+  compatibility: z.string().describe("The level of subjects that have none of their own"),
+  ...page,
+});
+export type SubjectPage = z.infer<typeof SubjectPage>;
+
+/** `GET /api/v1/subjects/{subject}` */
+export const Subject = SubjectSummary.extend({ versions: z.array(SubjectVersion) });
+export type Subject = z.infer<typeof Subject>;
+
+/** The schema that a key or value names. What the registry does not know is null. */
+export const RecordSchema = z.object({
+  id: int.nullable(),
+  guid: z.string().nullable(),
+  subject: z.string().nullable(),
+  version: int.nullable(),
+  type: SchemaType.nullable(),
+  error: z.string().nullable().describe("Why the bytes could not be decoded"),
+});
+export type RecordSchema = z.infer<typeof RecordSchema>;

@@ -1,18 +1,19 @@
-/** The frame around every page: navigation, connection status and toasts. */
+/** The frame around every page: navigation, connection status and results. */
 import type { FunctionComponent, VNode } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { online } from "./lib/api.ts";
 import { cluster, useCluster } from "./lib/cluster.ts";
 import { servedBy } from "./lib/connection.ts";
+import { refused, show } from "./lib/results.ts";
 import { address, BASE, segments } from "./lib/router.ts";
 import { isSignedOn, logOut, session } from "./lib/session.ts";
 import { theme, toggleTheme } from "./lib/theme.ts";
 import { SECTIONS, type Section } from "./sections.ts";
 import { Button } from "./ui/button.tsx";
 import { Icon, Logo } from "./ui/icon.tsx";
+import { Results } from "./ui/results.tsx";
 import { Failure, Loading, NotFound } from "./ui/states.tsx";
-import { Notice } from "./ui/status.tsx";
-import { Toasts, toast } from "./ui/toasts.tsx";
+import { Notice, Outdated } from "./ui/status.tsx";
 
 const CLUSTER_EVERY_MS = 10_000;
 const OTHER_BROKERS_COUNT = 3;
@@ -52,14 +53,16 @@ export function Shell(): VNode {
       <main ref={main} id="content" class="content" data-stale={!online.value} tabIndex={-1}>
         {!online.value && <Outage />}
         {section ? (
-          <SectionView key={section.path} section={section} />
+          <Outdated value={!online.value}>
+            <SectionView key={section.path} section={section} />
+          </Outdated>
         ) : (
           <NotFound title="Page not found" back={{ label: "Cluster", href: BASE }}>
             The console has no page at this address.
           </NotFound>
         )}
       </main>
-      <Toasts />
+      <Results />
     </div>
   );
 }
@@ -101,7 +104,7 @@ function Navigation({ current }: { current: Section | undefined }): VNode {
 function CurrentUser(): VNode | null {
   const { groups = [], loginRequired, principal = "User:ANONYMOUS" } = session.value ?? {};
   if (principal === "User:ANONYMOUS") return null;
-  const leave = (): void => void logOut().catch((error: Error) => toast(error.message));
+  const leave = (): void => void logOut().catch((error: Error) => show(refused(error.message)));
   return (
     <div class="current-user">
       <Icon name="user" />

@@ -1,6 +1,7 @@
 /** Requests to `/api/v1` of the broker that serves the page. */
 import { signal } from "@preact/signals";
 import type { ErrorResponse } from "./contract.ts";
+import { warn } from "./results.ts";
 import { fitsInPath, type Query, queryString } from "./router.ts";
 
 const TIMEOUT_MS = 45_000;
@@ -92,7 +93,7 @@ export async function callRegistry<T>(
   return bodyOf(await request(target, init, ""));
 }
 
-/** Rejects with a `RequestError` unless the status is a success. */
+/** Rejects with a `RequestError` unless the status is a success. The broker's warnings go on screen. */
 export async function request(
   target: string,
   init: RequestInit,
@@ -102,6 +103,12 @@ export async function request(
     const outcome = init.method === undefined ? "" : " The change may have been applied.";
     throw new RequestError(`The broker did not answer.${outcome}`, 0, true);
   });
+  // `Exchange.warn` writes each text as a JSON string.
+  for (const [text] of (response.headers.get("warning") ?? "").matchAll(
+    /(?<=299 - )"(?:[^"\\]|\\.)*"/g,
+  )) {
+    warn(JSON.parse(text) as string);
+  }
   if (response.ok) return response;
   const { status } = response;
   if (status === 401) {

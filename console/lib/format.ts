@@ -1,7 +1,10 @@
 /** Numbers, sizes and times as the console shows them. */
 
-/** Stands for a figure that is unknown. */
-export const UNKNOWN = "–";
+/** Stands for a figure that could not be read. `Unknown` in ui/status.tsx adds the reason. */
+export const UNKNOWN = "unknown";
+
+/** Stands for something that is known not to exist, such as the offset of a group that has never committed. */
+export const NONE = "–";
 
 type Figure = number | null | undefined;
 

@@ -1,7 +1,7 @@
 /** Loads data for a component, and keeps it fresh while the tab is visible. */
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { get, online } from "./api.ts";
+import { get, isForbidden, online } from "./api.ts";
 import { type Query, queryString } from "./router.ts";
 
 const REFRESH_MS = 3000;
@@ -54,7 +54,10 @@ export function useResource<T>(
       );
       if (controller.signal.aborted) return;
       setState((old) => ({ key, value: old.key === key ? old.value : undefined, ...outcome }));
-      if (active && everyMs !== Infinity) timer = setTimeout(() => void run(), everyMs);
+      // The brokers audit every refusal, so only a change or the user asks again.
+      const isRefused = "error" in outcome && isForbidden(outcome.error);
+      if (active && everyMs !== Infinity && !isRefused)
+        timer = setTimeout(() => void run(), everyMs);
     }
     void run();
     return () => {

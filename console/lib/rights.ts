@@ -1,5 +1,6 @@
 /** What the user may do. Pages ask first, because the brokers audit every refused request. */
 import type { Rights, RightsQuery } from "../../src/api/http/v1/access-contract.ts";
+import { printable } from "./format.ts";
 import { useApi } from "./resource.ts";
 
 export type Operation = Rights["operations"][number];
@@ -9,6 +10,13 @@ export interface UserRights {
   readonly isKnown: boolean;
   /** False until the rights are known. */
   readonly may: (operation: Operation) => boolean;
+}
+
+/** The sentence that names a missing right. */
+export function needs(operation: Operation, type: ResourceType, name?: string): string {
+  const right = operation.replace(/(?:^|-)(\w)/g, (_, first: string) => first.toUpperCase());
+  const resource = name === undefined ? "the cluster" : `${type} ${printable(name)}`;
+  return `It needs ${right} on ${resource}. An administrator can add an ACL.`;
 }
 
 const REFRESH_MS = 10_000;

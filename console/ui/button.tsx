@@ -12,18 +12,22 @@ export interface ButtonProps {
   readonly href?: string;
   readonly submit?: boolean;
   readonly disabled?: boolean;
+  /** Why the button cannot be used, such as a missing right. It is then disabled, and gives the reason. */
+  readonly unavailable?: string | undefined;
   readonly pressed?: boolean;
   readonly onClick?: () => void;
 }
 
 export function Button(props: ButtonProps): VNode {
-  const { label, icon, iconOnly, kind, compact, href, submit, disabled, pressed, onClick } = props;
+  const { label, icon, iconOnly, kind, compact, href, submit, unavailable, pressed, onClick } =
+    props;
+  const disabled = props.disabled || unavailable !== undefined;
   const shared = {
     class: ["button", kind, iconOnly && "icon-only", compact && "compact"]
       .filter(Boolean)
       .join(" "),
     "aria-label": iconOnly ? label : undefined,
-    title: iconOnly ? label : undefined,
+    title: unavailable ?? (iconOnly ? label : undefined),
     children: [icon && <Icon key="icon" name={icon} size={15} />, !iconOnly && label],
   };
   if (href !== undefined && !disabled) return <a {...shared} href={href} />;

@@ -3,13 +3,15 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { RequestError } from "../lib/api.ts";
+import { printable } from "../lib/format.ts";
 import { refreshAll } from "../lib/resource.ts";
+import { isUnfinished, type Result, refused, show } from "../lib/results.ts";
 import { address, setParams } from "../lib/router.ts";
 import { Button } from "./button.tsx";
 import { Command } from "./code.tsx";
 import { Checkbox } from "./fields.tsx";
+import { TONES } from "./results.tsx";
 import { Notice } from "./status.tsx";
-import { toast } from "./toasts.tsx";
 
 /** `item` names what the dialog acts on, such as a setting. */
 export const closeDialog = (): void => setParams({ dialog: null, item: null });
@@ -49,41 +51,54 @@ export function Dialog({ title, kind, onClose = closeDialog, children }: DialogP
   );
 }
 
-/** A form that makes one change. It shows the equivalent command, and stays open on failure. */
+/**
+ * A form that makes one change, and shows the equivalent command. It stays open while something is left
+ * to do. A result that arrives after it has closed is shown on the page.
+ */
 export function ActionDialog(
   props: DialogProps & {
     action: string;
     danger?: boolean;
     disabled?: boolean;
     command: string | undefined;
-    /** Resolves to the message to show. `confirm` is true once the user has accepted the loss that the broker named. */
-    run: (confirm: boolean) => Promise<string>;
+    /** An error counts as a refusal. `confirm` is true once the user has accepted the loss that the broker named. */
+    run: (confirm: boolean) => Promise<Result | string>;
     /** Replaces closing the dialog after success. */
     onDone?: () => void;
   },
 ): VNode {
   const [busy, setBusy] = useState(false);
-  const [error, setError] = useState<string>();
+  const [unfinished, setUnfinished] = useState<Result>();
   const [loss, setLoss] = useState<{ command: string | undefined; isAccepted: boolean }>();
   // The command line has the form's values, so an edit withdraws the confirmation.
   const asked = loss?.command === props.command ? loss : undefined;
+  const answer = useRef<HTMLDivElement>(null);
   const form = useRef<HTMLFormElement>(null);
-  // In a long form the error would appear below the visible part.
+  // The button lost the focus while it was disabled, and a long form would hide the answer.
   useLayoutEffect(() => {
-    if (error === undefined) return;
-    form.current?.querySelector('[role="alert"]')?.scrollIntoView({ block: "center" });
-  }, [error]);
+    answer.current?.focus();
+    answer.current?.scrollIntoView({ block: "center" });
+  }, [unfinished]);
+  async function attempt(): Promise<Result> {
+    try {
+      const result = await props.run(asked?.isAccepted === true);
+      setLoss(undefined);
+      return typeof result === "string" ? { outcome: "done", message: result } : result;
+    } catch (thrown) {
+      const isAsking = (thrown as RequestError).code === "CONFIRMATION_REQUIRED";
+      setLoss(isAsking ? { command: props.command, isAccepted: false } : undefined);
+      return refused((thrown as Error).message);
+    }
+  }
   async function submit(): Promise<void> {
     const opened = address.value.href;
     setBusy(true);
-    setError(undefined);
-    try {
-      toast(await props.run(asked?.isAccepted === true));
-      if (address.value.href === opened) (props.onDone ?? closeDialog)();
-    } catch (thrown) {
-      setError((thrown as Error).message);
-      const isAsking = (thrown as RequestError).code === "CONFIRMATION_REQUIRED";
-      setLoss(isAsking ? { command: props.command, isAccepted: false } : undefined);
+    setUnfinished(undefined);
+    const result = await attempt();
+    if (isUnfinished(result.outcome) && form.current !== null) setUnfinished(result);
+    else show(result);
+    if (!isUnfinished(result.outcome) && address.value.href === opened) {
+      (props.onDone ?? closeDialog)();
     }
     setBusy(false);
     refreshAll();
@@ -99,10 +114,12 @@ export function ActionDialog(
       >
         <div class="dialog-body stack">
           {props.children}
-          {error !== undefined && (
-            <Notice tone="bad" alert>
-              {error}
-            </Notice>
+          {unfinished && (
+            <div ref={answer} tabIndex={-1}>
+              <Notice tone={TONES[unfinished.outcome]} alert>
+                {printable(unfinished.message)}
+              </Notice>
+            </div>
           )}
           {asked && (
             <Checkbox

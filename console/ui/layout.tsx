@@ -2,7 +2,7 @@
 import { type ComponentChildren, Fragment, type VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { Icon } from "./icon.tsx";
-import type { Tone } from "./status.tsx";
+import { type Tone, useTone } from "./status.tsx";
 
 export interface Link {
   readonly label: string;
@@ -73,12 +73,13 @@ export interface Stat {
 }
 
 export function Stats({ stats }: { stats: readonly Stat[] }): VNode {
+  const toneOf = useTone();
   return (
     <dl class={stats.length === 4 ? "card stats pairs" : "card stats"}>
       {stats.map(({ label, value, unit, tone, hint }) => (
         <div key={label} title={hint}>
           <dt>{label}</dt>
-          <dd data-tone={tone}>
+          <dd data-tone={toneOf(tone)}>
             {value}
             {unit && <small> {unit}</small>}
           </dd>

@@ -1,6 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
-import { printable } from "../lib/format.ts";
-import { type Operation, type ResourceType, useRights } from "../lib/rights.ts";
+import { needs, type Operation, type ResourceType, useRights } from "../lib/rights.ts";
 import { Card } from "./layout.tsx";
 import { Empty, Loading } from "./states.tsx";
 
@@ -16,13 +15,11 @@ export function Needs(props: {
   const { operation, type, name, title } = props;
   const { isKnown, may } = useRights(type, name);
   if (may(operation)) return <>{props.children}</>;
-  const right = operation.replace(/(?:^|-)(\w)/g, (_, first: string) => first.toUpperCase());
   return (
     <Card {...(title !== undefined && { title })}>
       {isKnown ? (
         <Empty icon="access" tone="neutral" title="You have no access to this">
-          It needs {right} on {name === undefined ? "the cluster" : `${type} ${printable(name)}`}.
-          An administrator can add an ACL.
+          {needs(operation, type, name)}
         </Empty>
       ) : (
         <Loading />

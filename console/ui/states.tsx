@@ -7,7 +7,7 @@ import type { Resource } from "../lib/resource.ts";
 import { Button } from "./button.tsx";
 import { Icon, type IconName } from "./icon.tsx";
 import { Card, type Link, Page } from "./layout.tsx";
-import { Notice, type Tone } from "./status.tsx";
+import { Notice, Outdated, type Tone, useTone } from "./status.tsx";
 
 export function Empty(props: {
   icon: IconName;
@@ -16,9 +16,10 @@ export function Empty(props: {
   actions?: ComponentChildren;
   children?: ComponentChildren;
 }): VNode {
+  const toneOf = useTone();
   return (
     <div class="state">
-      <span class="state-icon" data-tone={props.tone ?? "accent"}>
+      <span class="state-icon" data-tone={toneOf(props.tone ?? "accent")}>
         <Icon name={props.icon} size={22} />
       </span>
       <h2>{props.title}</h2>
@@ -79,7 +80,7 @@ export function Loaded<T>(props: {
   return (
     <>
       {stale && <Notice tone="warn">These figures may be out of date: {error?.message}</Notice>}
-      {props.children(value)}
+      <Outdated value={error !== undefined}>{props.children(value)}</Outdated>
     </>
   );
 }

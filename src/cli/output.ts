@@ -4,6 +4,7 @@ import stringWidth from "string-width";
 import { printable } from "../api/services/inspect/wording.ts";
 import { count } from "../core/base/text.ts";
 import { toOttlaError } from "../core/model/errors.ts";
+import { isUnfinished, type Result } from "../core/model/outcome.ts";
 import { EXIT, type ExitCode, exitCodeOf } from "../main/exit-codes.ts";
 import { Mistakes } from "../resources/core/mistakes.ts";
 import { paint, type Style } from "./colour.ts";
@@ -67,6 +68,13 @@ export function note(text: string): void {
     .split("\n")
     .map((line) => printable(line).replace(/^(?:error|warning):/, label));
   process.stderr.write(`${lines.join("\n")}\n`);
+}
+
+/** Prints a success as a result, and anything else as a note. What is left undone makes the command fail. */
+export async function report({ outcome, message }: Result): Promise<void> {
+  if (outcome === "done") return await writeLine(printable(message));
+  if (isUnfinished(outcome)) process.exitCode = EXIT.REFUSED;
+  note(isUnfinished(outcome) ? `error: ${message}` : message);
 }
 
 export { count, printable };

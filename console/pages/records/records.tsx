@@ -13,14 +13,15 @@ import { Needs } from "../../ui/needs.tsx";
 import { Empty, Loading } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import { takesWrites } from "../topics/mirror.tsx";
+import { Export } from "./export.tsx";
 import { Gaps } from "./gaps.tsx";
+import { Import } from "./import.tsx";
 import { Produce } from "./produce.tsx";
 import { ReadFailure } from "./read-failure.tsx";
 import { OpenRecord } from "./record-detail.tsx";
 import { RecordTable } from "./record-table.tsx";
 import { consumeOptions, currentSelection, type Selection } from "./selection.ts";
 import { Toolbar } from "./toolbar.tsx";
-import { Export, Import } from "./transfer.tsx";
 import { useRecords } from "./use-records.ts";
 import { useTail } from "./use-tail.ts";
 

@@ -742,6 +742,12 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "Nothing was changed. To accept that, repeat it with `--confirm`, or with `confirm: true` in a request.",
   ),
+  PREVIEW_OUTDATED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Nothing was changed. Look at the current state, and decide again.",
+  ),
   DEDUPLICATION_CONFLICT: row(
     -1,
     false,

@@ -40,6 +40,9 @@ export const QUEUE_REASONS = {
     "If the handlers hang, restart the workers and set maxProcessingMs. Otherwise add workers.",
   ),
   "not-fetching": stops("Check that the workers run, are not paused, and can reach the leader."),
+  "jobs-failing": warns(
+    "Fix the cause. Pause the queue meanwhile, or its jobs use up their attempts and become dead letters.",
+  ),
   "topic-read-only": warns(
     "To run its jobs in this cluster, use ottla mirror promote or failover.",
   ),
@@ -53,6 +56,8 @@ export const QUEUE_REASONS = {
     "Run ottla cluster upgrade, or name a dead-letter topic. The failed jobs wait until then.",
   ),
   "dead-letters-unreadable": warns(START_BROKERS),
+  "dead-letters-hidden": warns("An administrator can add an ACL."),
+  "topics-hidden": warns("An administrator can grant Describe on the queue's topics."),
   "near-retention": warns("Add workers, or raise the topic's retention."),
   "topic-growing": warns(
     "Let workers finish the jobs, or delete the queue if it is no longer needed. The topic's owner can give them up with ottla topic end-hold.",
@@ -67,4 +72,17 @@ export type QueueReason = keyof typeof QUEUE_REASONS;
 export function queueProblem(reason: QueueReason, message: string, topic = ""): QueueProblem {
   const { remedy, stuck } = QUEUE_REASONS[reason];
   return { reason, stuck, topic, message, remedy };
+}
+
+const LAST_ERROR = " The last error was: ";
+
+export function withLastError(problem: QueueProblem, cause: string): QueueProblem {
+  if (cause === "") return problem;
+  return { ...problem, message: `${problem.message}${LAST_ERROR}${JSON.stringify(cause)}.` };
+}
+
+/** A handler's error may quote its job, so it reaches neither logs nor callers who may not read the job. */
+export function withoutLastError(problem: QueueProblem): QueueProblem {
+  const at = problem.message.indexOf(LAST_ERROR);
+  return at < 0 ? problem : { ...problem, message: problem.message.slice(0, at) };
 }

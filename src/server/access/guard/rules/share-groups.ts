@@ -9,7 +9,11 @@ import {
   refusedShareHeartbeat,
 } from "../../../../core/group/share/calls.ts";
 import type { ItemError } from "../../../../core/metadata/commands.ts";
-import type { QueueProblem } from "../../../../core/model/queue-problems.ts";
+import {
+  type QueueProblem,
+  queueProblem,
+  withoutLastError,
+} from "../../../../core/model/queue-problems.ts";
 import type { Rights } from "../rights.ts";
 import { audited, partitionName, perItem, type Rules, screen } from "./rule.ts";
 
@@ -72,7 +76,17 @@ export const SHARE_GROUP_RULES = {
       const isVisible = ({ topic }: NamedPartition) => rights.allows("describe", "topic", topic);
       const isNamed = rights.allows("describe", "topic", all.deadLetterTopic ?? "");
       const deadLetterTopic = isNamed ? all.deadLetterTopic : undefined;
-      return { ...all, deadLetterTopic, partitions: all.partitions.filter(isVisible) };
+      const partitions = all.partitions.filter(isVisible);
+      if (all.problems === undefined) return { ...all, deadLetterTopic, partitions };
+      const mayRead = ({ topic }: QueueProblem) =>
+        rights.allows("read", "group", request.groupId) && rights.allows("read", "topic", topic);
+      const problems = all.problems.map((one) => (mayRead(one) ? one : withoutLastError(one)));
+      if (partitions.length < all.partitions.length) {
+        const message =
+          "The queue reads topics that you may not describe, so its jobs cannot be counted.";
+        problems.push(queueProblem("topics-hidden", message));
+      }
+      return { ...all, deadLetterTopic, partitions, problems };
     }
     const { allowed, merge } = screen(request.partitions, ({ topic }) =>
       rights.refusal(name, "describe", "topic", topic),

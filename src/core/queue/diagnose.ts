@@ -8,6 +8,7 @@ import {
   type QueueProblem,
   type QueueReason,
   queueProblem,
+  withLastError,
 } from "../model/queue-problems.ts";
 import type { JobLosses } from "../model/share-state.ts";
 import type { JobsReport, PartitionReport } from "./messages.ts";
@@ -56,6 +57,10 @@ const TURN_MS = 300_000;
 const NEAR_RETENTION = 0.75;
 /** A job is held unusually long at this multiple of the longest one that was finished. */
 const UNUSUAL_FACTOR = 3;
+/** Fewer failed attempts are part of normal work. */
+const FAILING_COUNT = 3;
+/** Failures that have left nothing to retry are reported for this long. */
+const RECENT_FAILURE_MS = 60_000;
 
 type Finding = readonly [QueueReason, string];
 
@@ -71,7 +76,7 @@ export function diagnose(facts: QueueFacts): QueueProblem[] {
   const readOnly = facts.partitions.filter(({ isReadOnly }) => isReadOnly);
   // A standby's queue is meant to wait, even if its settings say that it is paused.
   const isStandby = readOnly.length > 0 && readOnly.length === facts.partitions.length;
-  const problems = [...ofQueue(facts), ...ofLosses(facts)].filter(
+  const problems = [...ofQueue(facts), ...ofLosses(facts), ...ofFailures(facts)].filter(
     ({ stuck }) => !(isStandby && stuck),
   );
   for (const topic of new Set(readOnly.map(({ topic }) => topic))) {
@@ -134,6 +139,25 @@ function* ofLosses({ partitions, wallMs }: QueueFacts): Iterable<QueueProblem> {
     const message = `Topic ${topic} has lost ${jobs}, most recently to ${causeOf(sum)}.`;
     yield queueProblem("jobs-lost", message, topic);
   }
+}
+
+/** A queue is failing if no partition has finished a job lately, nor since the last failure. */
+function* ofFailures({ partitions }: QueueFacts): Iterable<QueueProblem> {
+  let acceptedAgoMs = Infinity;
+  for (const { report } of partitions) {
+    acceptedAgoMs = Math.min(acceptedAgoMs, report?.jobs?.acceptedAgoMs ?? Infinity);
+  }
+  if (acceptedAgoMs < STALL_MS) return;
+  const failures = partitions
+    .flatMap(({ report, topic }) => (report?.jobs?.failed ? { topic, ...report.jobs.failed } : []))
+    .filter(({ agoMs, isRetried }) => isRetried || agoMs < RECENT_FAILURE_MS)
+    .filter(({ agoMs }) => agoMs < acceptedAgoMs)
+    .sort((left, right) => left.agoMs - right.agoMs);
+  const failedCount = failures.reduce((sum, one) => sum + one.count, 0);
+  const last = failures.find(({ cause }) => cause !== "") ?? failures[0];
+  if (last === undefined || failedCount < FAILING_COUNT) return;
+  const message = `The workers finish no jobs, and ${failedCount} attempts have failed.`;
+  yield withLastError(queueProblem("jobs-failing", message, last.topic), last.cause);
 }
 
 export function causeOf({ wasCompacted }: JobLosses): string {

@@ -37,6 +37,17 @@ export interface JobsReport {
   readonly stalledMs: number;
   /** The time since a job was last delivered or settled. */
   readonly quietMs: number;
+  /** Left out if this leader has seen no job accepted. */
+  readonly acceptedAgoMs?: number | undefined;
+  /** The attempts that have failed since then, and the last of them. */
+  readonly failed?: {
+    readonly count: number;
+    readonly agoMs: number;
+    /** Empty if it failed under an earlier leader. */
+    readonly cause: string;
+    /** A job that has failed is unfinished. */
+    readonly isRetried: boolean;
+  };
   readonly oldestLock?: { readonly offset: Offset; readonly heldMs: number } | undefined;
   /** The longest that a job was held which was recently finished. */
   readonly longestJobMs: number;

@@ -16,6 +16,7 @@ import {
 } from "./acknowledgements.ts";
 import type { Claim } from "./claim.ts";
 import { isFinished, type Range, Ranges, sizeOf } from "./ranges.ts";
+import { exhaustedReason } from "./reasons.ts";
 import { lockGraceMs, type SharePartitionSettings } from "./settings.ts";
 import { storedRanges } from "./stored-ranges.ts";
 import {
@@ -86,6 +87,8 @@ export class ShareWindow {
   settings: WindowSettings;
   /** Called for unfinished offsets that `batch` does not hold or, without it, that have left the log. */
   onSkipped: (span: Span, batch: LogBatch | undefined, wasDelivered: boolean) => void = () => {};
+  /** Called for records whose delivery has failed and counts. */
+  onFailed: (recordsCount: number, cause: string) => void = () => {};
   readonly #ranges: Ranges;
   readonly #count: (event: WindowEvent, recordsCount: number) => void;
   #version = 0;
@@ -498,6 +501,7 @@ export class ShareWindow {
         return;
       case ACKNOWLEDGE.reject:
         this.#count("rejected", sizeOf(range));
+        this.onFailed(sizeOf(range), reason || "rejected by the consumer");
         this.#giveUp(
           range,
           range.isKafkaClient ? KAFKA_REJECTED : reason || "rejected by the consumer",
@@ -543,9 +547,10 @@ export class ShareWindow {
   }
 
   #release(range: Range, cause: string): void {
+    this.onFailed(sizeOf(range), cause);
     if (range.deliveryCount >= this.settings.deliveryCountLimit) {
       this.#count("exhausted", sizeOf(range));
-      const reason = `delivery count limit reached: ${cause}`;
+      const reason = exhaustedReason(cause);
       this.#giveUp(range, range.isKafkaClient ? KAFKA_EXHAUSTED : reason);
       return;
     }
@@ -603,7 +608,7 @@ function withhold(range: Range, delay: RetryDelay, deadlineMs: number): void {
   range.deadlineMs = deadlineMs;
 }
 
-function shortened(reason: string): string {
+export function shortened(reason: string): string {
   const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES));
   return reason.slice(0, read);
 }

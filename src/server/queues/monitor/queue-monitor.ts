@@ -22,7 +22,7 @@ import { isReadOnly } from "../../../core/metadata/mirrors.ts";
 import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { NONE, type PartitionIndex } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
-import type { QueueProblem } from "../../../core/model/queue-problems.ts";
+import { type QueueProblem, withoutLastError } from "../../../core/model/queue-problems.ts";
 import { diagnose } from "../../../core/queue/diagnose.ts";
 import { liveWorkersCount } from "../../../core/queue/live-workers.ts";
 import type { TopicStarts } from "../../../core/queue/messages.ts";
@@ -97,7 +97,10 @@ export class QueueMonitor {
     if (group) this.#rateLimitedUntilMs.set(group, this.#nowMs() + forMs);
   }
 
-  /** As of the last inspection, which may have come before the first worker joined, or before a promotion. */
+  /**
+   * As of the last inspection, which may have come before the first worker joined, or before a promotion.
+   * Workers report their own failures.
+   */
   problemsForWorkers(groupId: string): readonly QueueProblem[] {
     const group = this.#find(groupId)?.group;
     const problems = (group && this.#health.get(group)?.problems) ?? [];
@@ -105,7 +108,7 @@ export class QueueMonitor {
     return problems.filter(({ reason, topic }) =>
       reason === "topic-read-only"
         ? isReadOnly(image, image.topicIds.get(topic) ?? "")
-        : reason !== "no-workers",
+        : reason !== "no-workers" && reason !== "jobs-failing",
     );
   }
 
@@ -197,7 +200,7 @@ export class QueueMonitor {
       deadLetterTopic: isMissing ? "missing" : isCompacted ? "compacted" : "usable",
     });
     const lostCount = partitions.reduce((sum, { losses }) => sum + (losses?.count ?? 0), 0);
-    this.#note(group, { problems, lostCount });
+    this.#note(group, { problems: problems.map(withoutLastError), lostCount });
     const workersCount = liveWorkersCount(group.members.values(), settings, this.#nowMs());
     return {
       error: undefined,

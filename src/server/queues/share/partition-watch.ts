@@ -8,9 +8,10 @@ import { causeOf, STALL_MS } from "../../../core/queue/diagnose.ts";
 import { LockAges } from "../../../core/queue/lock-ages.ts";
 import { LossLedger, noLosses, type SurveyedBatch } from "../../../core/queue/loss-ledger.ts";
 import type { JobsReport, PartitionReport } from "../../../core/queue/messages.ts";
+import { Outcomes } from "../../../core/queue/outcomes.ts";
 import { agesFrom } from "../../../core/replica/append-times.ts";
 import { isolatedCount } from "../../../core/share-partition/suspects.ts";
-import type { ShareWindow, Span } from "../../../core/share-partition/window.ts";
+import type { ShareWindow, Span, WindowEvent } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { IsolationLevel } from "../../operations/fetch/fetch-api.ts";
 import { nextRecord } from "../../replication/next-record.ts";
@@ -32,6 +33,7 @@ export class PartitionWatch {
   readonly #leader: ReadableReplica;
   readonly #ledger: LossLedger;
   readonly #locks = new LockAges();
+  readonly #outcomes = new Outcomes();
   readonly #failures = new Map<Work, { readonly sinceMs: number; message: string }>();
   #onLoaded: () => void = () => undefined;
   /** The load of the state, and later the reads of the log that are in flight. */
@@ -72,13 +74,16 @@ export class PartitionWatch {
     this.#loggedCount = this.losses.count;
     window.onSkipped = (span, batch, wasDelivered) =>
       this.#ledger.skipped(span, batch && surveyed(batch as PageBatch), wasDelivered);
+    window.onFailed = (count, cause) => this.#outcomes.failed(count, cause, this.#nowMs());
+    this.#outcomes.loaded(window.all, this.#nowMs());
     this.#busy = undefined;
     this.#onLoaded();
   }
 
   /** A job was delivered or settled. */
-  progressed(): void {
+  progressed(event?: WindowEvent): void {
     this.#progressMs = this.#nowMs();
+    if (event === "accepted") this.#outcomes.accepted(this.#progressMs);
   }
 
   /** Notes the outcome of an attempt: an error's message, or undefined for a success. */
@@ -180,6 +185,7 @@ export class PartitionWatch {
       backlogBytes: bytesFrom(this.#leader, startOffset),
       losses: ledger.losses,
       ...this.#locks.sample(all, nowMs),
+      ...this.#outcomes.report(all, nowMs),
     };
   }
 

@@ -503,7 +503,7 @@ export class SharePartition implements LeaderListener {
         logEndOffset,
         settingsOf(this.#groupId),
         (event, recordsCount) => {
-          if (event !== "renewed") this.#watch.progressed();
+          if (event !== "renewed") this.#watch.progressed(event);
           count(this.#groupId, event, recordsCount);
         },
         { monotonicMs: this.#context.nowMs(), wallMs: this.#context.ports.clock.wallMs() },

@@ -27,6 +27,9 @@ const MOVING: JobsReport = {
 };
 const STALLED = { stalledMs: 40_000, quietMs: 40_000 };
 const HELD = { ...STALLED, lockedCount: 1, oldestLock: { offset: 0, heldMs: 40_000 } };
+const failed = (more = {}) => ({
+  failed: { count: 3, agoMs: 1_000, cause: "no route", isRetried: true, ...more },
+});
 
 function partition(jobs: Partial<JobsReport>, more: Partial<PartitionReport> = {}): PartitionFacts {
   return {
@@ -62,6 +65,16 @@ function problemsOf(partitions: PartitionFacts[], isRateLimited = false) {
 test.each<[string, string, ...PartitionFacts[]]>([
   ["a backlog that moves", "", partition({})],
   ["a full window that moves", "", partition({ isFull: true, lockedCount: 100 })],
+  ["jobs that all fail", "jobs-failing", partition(failed())],
+  ["two failed attempts", "", partition(failed({ count: 2 }))],
+  ["failures beside finished jobs", "", partition(failed()), partition({ acceptedAgoMs: 5_000 })],
+  [
+    "failures since the last finished job",
+    "jobs-failing",
+    partition({ ...failed(), acceptedAgoMs: 20_000 }),
+  ],
+  ["a long wait for a retry", "jobs-failing", partition(failed({ agoMs: 600_000 }))],
+  ["old failures that became letters", "", partition(failed({ agoMs: 600_000, isRetried: false }))],
   ["idle workers", "not-fetching", partition(STALLED)],
   ["slow workers that take turns", "", partition(STALLED), partition({})],
   ["hung handlers", "handlers-busy job-held-long", partition(HELD)],

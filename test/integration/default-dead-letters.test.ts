@@ -147,7 +147,7 @@ test("a redrive that may not read the job of an empty letter keeps the letter", 
   await expect.poll(async () => (await queues.describe(groupId)).dead).toBe(1);
   await expect(queues.redrive(groupId)).rejects.toMatchObject(DENIED);
   await using owner = new QueueAdmin(cluster.clientOptions);
-  expect(await owner.redrive(groupId)).toEqual({ sent: 1, skipped: 0 });
+  expect(await owner.redrive(groupId)).toMatchObject({ outcome: "done", sent: 1 });
 });
 
 test("a queue is deleted only after its letters were sent back or discarded", async () => {
@@ -156,8 +156,8 @@ test("a queue is deleted only after its letters were sent back or discarded", as
     return stdout + stderr;
   };
   expect(await output("delete mail")).toMatch(/has 2 dead letters/);
-  expect(await output("discard mail --letter 0:1")).toMatch(/discarded: 1/);
-  expect(await output("redrive mail --all")).toMatch(/sent back: 1/);
+  expect(await output("discard mail --letter 0:1")).toMatch(/Discarded 1 dead letter/);
+  expect(await output("redrive mail --all")).toMatch(/Sent 1 dead letter back/);
   expect(await output("delete mail")).toBe("queue mail deleted\n");
   await expect.poll(async () => JSON.stringify(await admin.listTopics())).not.toContain(LETTERS);
 });

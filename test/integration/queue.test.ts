@@ -308,10 +308,11 @@ it.concurrent("describes, pauses and resumes a queue, and sends each dead letter
   await queues.pause("operated");
   await metadataApplied(cluster);
   const letters = [{ partition: 0, offset: 1 }];
-  expect(await queues.redrive("operated", { letters })).toEqual({ sent: 1, skipped: 0 });
-  await expect(queues.redrive("operated", { letters })).rejects.toThrow(
-    /sent back or discarded before/,
-  );
+  expect(await queues.redrive("operated", { letters })).toMatchObject({ outcome: "done", sent: 1 });
+  expect(await queues.redrive("operated", { letters })).toMatchObject({
+    outcome: "nothing",
+    sent: 0,
+  });
   expect(await queues.describe("operated")).toMatchObject({
     paused: true,
     dead: 2,
@@ -328,8 +329,8 @@ it.concurrent("describes, pauses and resumes a queue, and sends each dead letter
   expect(await (await fetch(url)).json()).toEqual(await queues.describe("operated"));
   const body = JSON.stringify({ letters: [{ partition: 0, offset: 0 }] });
   const redriven = await fetch(`${url}/redrive`, { ...post, body });
-  expect(await redriven.json()).toEqual({ sent: 1, skipped: 0 });
-  expect(await queues.redrive("operated")).toEqual({ sent: 1, skipped: 0 });
+  expect(await redriven.json()).toMatchObject({ outcome: "done", sent: 1 });
+  expect(await queues.redrive("operated")).toMatchObject({ outcome: "done", sent: 1 });
   expect([(await queues.describe("operated")).dead, again]).toEqual([0, []]);
   await queues.resume("operated");
   await eventually("the jobs come back", () => again.length === 3);

@@ -91,13 +91,14 @@ test("a redrive sends what it can, and names the records that stay", async () =>
   const { json } = await api("POST /streams/app/redrive", { records: "unmatched" });
   expect(json).toEqual({ outcome: "done", count: 1, problems: [] });
   const { code, stderr, stdout } = await streams("redrive", "app", "--all");
-  expect([code, stdout]).toEqual([3, "2 kept records sent back\n"]);
+  expect([code, stdout]).toEqual([3, ""]);
+  expect(stderr).toMatch(/^error: Sent 2 kept records back\./);
   expect(stderr).toMatch(/Left 1 record \(offset 1\): .*max\.message\.bytes/);
   expect(stderr).toMatch(/Left 1 record \(offset 3\): the result of a timer/);
   await expect.poll(() => app.status().records.processed).toBe(4);
   expect(await streams("discard", "app", "--record", "3")).toMatchObject({
     code: 0,
-    stdout: "1 kept record discarded\n",
+    stdout: "Discarded 1 kept record.\n",
   });
 });
 

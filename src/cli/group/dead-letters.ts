@@ -2,7 +2,10 @@
 import type { Command } from "commander";
 import { shownJob } from "../../api/services/inspect/dead-job.ts";
 import type { DeadJob, DeadLetterPage } from "../../client/index.ts";
-import { formatTable, note, printable, writeLine } from "../output.ts";
+import type { changeResult } from "../../client/queue/admin/results.ts";
+import { isUnfinished } from "../../core/model/outcome.ts";
+import { EXIT } from "../../main/exit-codes.ts";
+import { formatTable, note, printable, report, writeJson, writeLine } from "../output.ts";
 import { registryOf } from "../schema/connection.ts";
 
 /** A dead letter, or a kept record of a streams application. */
@@ -76,4 +79,15 @@ export async function printLetters({ cursor, letters }: DeadLetterPage): Promise
   });
   await writeLine(formatTable(["LETTER", "TOPIC", "DELIVERIES", "KEY", "VALUE", "ERROR"], rows));
   if (cursor !== null) note(`For older letters, add --cursor ${cursor}`);
+}
+
+/** Prints the result of a redrive or a discard. JSON output has the same exit code as text. */
+export async function reportChange(
+  result: ReturnType<typeof changeResult>,
+  json: object | false,
+): Promise<void> {
+  for (const warning of json === false ? result.warnings : []) note(`warning: ${warning}`);
+  if (json === false) return await report(result);
+  if (isUnfinished(result.outcome)) process.exitCode = EXIT.REFUSED;
+  await writeJson(json);
 }

@@ -9,6 +9,8 @@ import type {
   QueueAdmin,
   QueueDescription,
 } from "../../client/index.ts";
+import { changeResult, pauseResult } from "../../client/queue/admin/results.ts";
+import { queueState } from "../../core/queue/queue-state.ts";
 import {
   type ClusterOptions,
   type OutputOptions,
@@ -16,17 +18,29 @@ import {
   withCluster,
   withOutput,
 } from "../common.ts";
-import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
+import {
+  formatTable,
+  note,
+  printable,
+  report,
+  UsageError,
+  writeJson,
+  writeLine,
+} from "../output.ts";
 import { withRegistry } from "../schema/connection.ts";
 import { adaptAdvice } from "../suggestions.ts";
-import { decodedLetters, printLetters, readableLetters } from "./dead-letters.ts";
+import { decodedLetters, printLetters, readableLetters, reportChange } from "./dead-letters.ts";
 
 type Options = ClusterOptions & OutputOptions;
 
 interface LetterFlags extends Options {
   readonly all?: true;
   readonly letter?: readonly DeadLetterId[];
+  readonly before?: string;
 }
+
+const UNKNOWN = "unknown";
+const BEFORE = "leave out the letters that came after the deadBefore of an earlier describe";
 
 export function registerQueue(program: Command): void {
   const queue = program.command("queue").description("inspect and operate job queues");
@@ -79,22 +93,22 @@ export function registerQueue(program: Command): void {
     ["resume", "deliver jobs again after a pause"],
   ] as const) {
     command(name, description, "mail").action(async (groupId: string, options: Options) => {
-      await withQueues(options, (queues) => queues[name](groupId));
-      if (options.output === "json") await writeJson({ groupId, paused: name === "pause" });
-      else await writeLine(`queue ${shownGroup(groupId)} ${name}d`);
+      const { outcome } = await withQueues(options, (queues) => queues[name](groupId));
+      if (options.output === "json")
+        await writeJson({ groupId, paused: name === "pause", outcome });
+      else await report(pauseResult(name, shownGroup(groupId), outcome));
     });
   }
 
   command("redrive", "send dead letters back to their topics", "mail --all", "mail --letter 0:17")
     .option("--all", "send every dead letter")
     .option("--letter <partition:offset>", "send this dead letter; repeatable", addLetter)
+    .option("--before <position>", BEFORE)
     .action(async (groupId: string, options: LetterFlags) => {
-      const letters = chosenLetters(options);
-      const result = await withQueues(options, (queues) => queues.redrive(groupId, { letters }));
-      if (options.output === "json") await writeJson({ groupId, ...result });
-      else await writeLine(`dead letters sent back: ${result.sent}`);
-      if (result.skipped > 0)
-        note(`Skipped, because their jobs no longer exist: ${result.skipped}.`);
+      const request = { letters: chosenLetters(options), before: options.before };
+      const change = await withQueues(options, (queues) => queues.redrive(groupId, request));
+      const result = changeResult("redrive", "dead letter", change.sent, change);
+      await reportChange(result, options.output === "json" && { groupId, ...change });
     });
 
   command(
@@ -105,11 +119,15 @@ export function registerQueue(program: Command): void {
   )
     .option("--all", "discard every dead letter")
     .option("--letter <partition:offset>", "discard this dead letter; repeatable", addLetter)
+    .option("--before <position>", BEFORE)
     .action(async (groupId: string, options: LetterFlags) => {
-      const letters = chosenLetters(options) ?? "all";
-      const result = await withQueues(options, (queues) => queues.discard(groupId, { letters }));
-      if (options.output === "json") await writeJson({ groupId, ...result });
-      else await writeLine(`dead letters discarded: ${result.discarded}`);
+      const request = {
+        letters: chosenLetters(options) ?? ("all" as const),
+        before: options.before,
+      };
+      const change = await withQueues(options, (queues) => queues.discard(groupId, request));
+      const result = changeResult("discard", "dead letter", change.discarded, change);
+      await reportChange(result, options.output === "json" && { groupId, ...change });
     });
 
   command("delete", "delete a queue's group and settings, but not its jobs' topics", "mail").action(
@@ -161,14 +179,15 @@ async function withQueues<Result>(
 }
 
 async function printQueue(queue: QueueDescription): Promise<void> {
-  const { dead, deadLetterTopic, groupId, lastErrors, partitions, paused, workers } = queue;
+  const { dead, deadLetterTopic, groupId, lastErrors, partitions, workers } = queue;
   const summary = {
     QUEUE: shownGroup(groupId),
-    STATE: paused ? "paused" : queue.problems.some(({ stuck }) => stuck) ? "stuck" : "running",
-    WORKERS: workers,
-    DEAD: dead,
+    STATE: queueState(queue),
+    WORKERS: workers ?? UNKNOWN,
+    DEAD: dead === null ? UNKNOWN : `${queue.deadComplete ? "" : "at least "}${dead}`,
     "DEAD-LETTER-TOPIC": deadLetterTopic ?? "-",
-    LOST: queue.lost ?? "-",
+    LOST: queue.lost ?? UNKNOWN,
+    WAITING: queue.jobs.waiting ?? UNKNOWN,
   };
   await writeLine(formatTable(Object.keys(summary), [Object.values(summary)]));
   for (const { message, reason, remedy, stuck } of queue.problems) {
@@ -179,11 +198,14 @@ async function printQueue(queue: QueueDescription): Promise<void> {
   const jobs = partitions.map((each) => [
     each.topic,
     each.partition,
-    each.waiting ?? "-",
-    each.active ?? "-",
+    each.waiting ?? UNKNOWN,
+    each.active ?? UNKNOWN,
     each.delayed,
   ]);
-  await writeLine(`\n${formatTable(["TOPIC", "PARTITION", "WAITING", "ACTIVE", "DELAYED"], jobs)}`);
+  if (jobs.length > 0)
+    await writeLine(
+      `\n${formatTable(["TOPIC", "PARTITION", "WAITING", "ACTIVE", "DELAYED"], jobs)}`,
+    );
   if (lastErrors.length === 0) return;
   const errors = lastErrors.map((each) => [
     `${each.partition}:${each.offset}`,

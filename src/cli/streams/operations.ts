@@ -1,13 +1,14 @@
 /** `ottla streams list|describe|kept|redrive|discard`: operates applications while they run. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { shownJob } from "../../api/services/inspect/dead-job.ts";
+import { changeResult } from "../../client/queue/admin/results.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { KEPT_REASONS, type KeptReason } from "../../streams/core/kept-records.ts";
 import type { DiscardKeptRecordsOptions, KeptChange, KeptRecord } from "../../streams/index.ts";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
-import { decodedLetters, readableLetters } from "../group/dead-letters.ts";
+import { decodedLetters, readableLetters, reportChange } from "../group/dead-letters.ts";
 import { parseLimit } from "../group/queue.ts";
-import { count, note, UsageError, writeJson, writeLine } from "../output.ts";
+import { note, UsageError, writeJson } from "../output.ts";
 import { withRegistry } from "../schema/connection.ts";
 import { printApplication, printKept, printList } from "./print.ts";
 
@@ -87,7 +88,7 @@ export function registerStreamsOperations(program: Command): void {
       };
       await report(
         applicationId,
-        "sent back",
+        "redrive",
         await (await operations()).redriveKeptRecords(request),
         options,
       );
@@ -104,7 +105,7 @@ export function registerStreamsOperations(program: Command): void {
     const request = selectionOf(applicationId, options);
     await report(
       applicationId,
-      "discarded",
+      "discard",
       await (await operations()).discardKeptRecords(request),
       options,
     );
@@ -173,20 +174,12 @@ function selectionOf(applicationId: string, options: ChangeOptions): DiscardKept
 
 async function report(
   applicationId: string,
-  done: string,
+  action: "redrive" | "discard",
   change: KeptChange,
   { output }: Options,
 ): Promise<void> {
-  const { outcome, problems } = change;
-  const isIncomplete = outcome === "partly" || outcome === "refused";
-  if (isIncomplete) process.exitCode = EXIT.REFUSED;
-  if (output === "json") return await writeJson({ applicationId, ...change });
-  await writeLine(
-    outcome === "nothing"
-      ? "no kept record matches"
-      : `${count(change.count, "kept record")} ${done}`,
-  );
-  for (const problem of problems) note(`${isIncomplete ? "error" : "warning"}: ${problem}`);
+  const result = changeResult(action, "kept record", change.count, change);
+  await reportChange(result, output === "json" && { applicationId, ...change });
 }
 
 function parseOffset(text: string): number {

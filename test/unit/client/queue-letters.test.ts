@@ -3,9 +3,12 @@ import { expect, test } from "vitest";
 import { shownJob } from "../../../src/api/services/inspect/dead-job.ts";
 import type { Admin } from "../../../src/client/admin/admin.ts";
 import type { RawRecord } from "../../../src/client/consumer/core/messages.ts";
+import { clientEnvironment } from "../../../src/client/environment.ts";
 import { letterPage } from "../../../src/client/queue/admin/letter-pages.ts";
 import { letterOf, type QueueClients } from "../../../src/client/queue/admin/letters.ts";
-import { redrive } from "../../../src/client/queue/admin/redrive.ts";
+import { CLAIM_MS } from "../../../src/client/queue/admin/marks.ts";
+import { OwnLetters } from "../../../src/client/queue/admin/own-letters.ts";
+import { discard, redrive } from "../../../src/client/queue/admin/redrive.ts";
 import { OttlaError } from "../../../src/core/model/errors.ts";
 
 function letter(
@@ -75,6 +78,10 @@ test("a cursor is refused once its partitions belong to another topic", async ()
   await expect(page("b", cursor)).rejects.toMatchObject({ field: "cursor" });
 });
 
+const { random, timers } = clientEnvironment();
+const PORTS = { random, timers, allows: () => true };
+const ALL = { letters: "all" } as const;
+
 function adminOf(dead: readonly RawRecord[]) {
   let marks: unknown = [];
   return {
@@ -99,6 +106,7 @@ test("a redrive sends the valid jobs of a refused batch, and none that it cannot
   const sent: number[] = [];
   let batch: number[] = [];
   const clients: QueueClients = {
+    ...PORTS,
     admin: adminOf(dead),
     read: async ({ from, to }) => dead.slice(from, to),
     send: async (_, { value }) => {
@@ -111,9 +119,11 @@ test("a redrive sends the valid jobs of a refused batch, and none that it cannot
     },
   };
   const admin = { ...clients.admin, alterGroupOffsets: () => Promise.reject(new Error("denied")) };
-  await expect(redrive({ ...clients, admin }, "g", undefined)).rejects.toThrow("denied");
+  await expect(redrive({ ...clients, admin }, "g", ALL)).rejects.toThrow("denied");
   expect(sent).toEqual([]);
-  for (const _ of [1, 2]) await expect(redrive(clients, "g", undefined)).rejects.toThrow("no key");
+  const { outcome, problems } = await redrive(clients, "g", ALL);
+  expect(`${outcome}: ${problems}`).toMatch(/^partly: .*no key.*Stopped early/);
+  await expect(redrive(clients, "g", ALL)).rejects.toThrow("no letter was sent back: no key");
   expect(sent.length).toBeGreaterThan(500);
   expect(sent).toEqual(sent.map((_, at) => 2 * at + 1));
 });
@@ -126,6 +136,7 @@ test("a redrive compresses, fetches missing content, and passes refused letters 
   const sent: string[] = [];
   const admin = adminOf(dead);
   const clients: QueueClients = {
+    ...PORTS,
     admin,
     read: async ({ from, to, topic }) =>
       topic === "dead" ? dead.slice(from, to) : [letter(0, from, "", "original")],
@@ -136,11 +147,13 @@ test("a redrive compresses, fetches missing content, and passes refused letters 
       sent.push(`${value}`);
     },
   };
-  await expect(redrive(clients, "g", undefined)).rejects.toThrow(
-    /0:3 names the topic "gone".*back: 2002/,
-  );
+  expect(await redrive(clients, "g", ALL)).toMatchObject({
+    outcome: "partly",
+    sent: 2_002,
+    problems: [expect.stringMatching(/Left 2 letters.*0:3 names the topic "gone"/)],
+  });
   isRefusing = false;
-  await expect(redrive(clients, "g", undefined)).rejects.toThrow("sent back: 1)");
+  expect(await redrive(clients, "g", ALL)).toMatchObject({ outcome: "partly", sent: 1 });
   expect(await admin.listGroupOffsets("g.redrive")).toMatchObject([
     { offset: 3, metadata: "4-2003" },
   ]);
@@ -149,6 +162,59 @@ test("a redrive compresses, fetches missing content, and passes refused letters 
     "original",
     "zipped",
   ]);
+});
+
+test("a claim that stands still is taken over, and its holder then stops", async () => {
+  const dead = Array.from({ length: 300 }, (_, at) => letter(0, at, "g", `${at}`));
+  const [isSending, thaw] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  let [sentCount, sleptMs] = [0, 0];
+  const clients = {
+    ...PORTS,
+    admin: adminOf(dead),
+    timers: {
+      every: () => ({ cancel() {} }),
+      sleep: async (ms: number) => {
+        sleptMs += ms;
+      },
+    },
+    read: async ({ from, to }: { from: number; to: number }) => dead.slice(from, to),
+    send: async () => {
+      isSending.resolve();
+      await thaw.promise;
+      sentCount++;
+    },
+  } as unknown as QueueClients;
+  const frozen = redrive(clients, "g", ALL);
+  await isSending.promise;
+  expect(await discard(clients, "g", ALL)).toMatchObject({ outcome: "done", discarded: 300 });
+  expect(sleptMs).toBe(CLAIM_MS);
+  thaw.resolve();
+  await expect(frozen).rejects.toThrow(/taken over.*sent back before that: 250/);
+  expect(sentCount).toBe(250);
+  expect(await clients.admin.listGroupOffsets("g.redrive")).toMatchObject([
+    { offset: 300, metadata: "" },
+  ]);
+});
+
+test("a count leaves out others' letters, continues where it stopped, and reads no letter twice", async () => {
+  const value = { length: 1024 * 1024 };
+  const dead = Array.from({ length: 50 }, (_, at) => ({
+    ...letter(0, at, at % 5 ? "g" : "other"),
+    value,
+  }));
+  let readCount = 0;
+  const read = async ({ from }: { from: number }) => {
+    readCount++;
+    return [dead[from] as RawRecord];
+  };
+  const place = { topic: "dead", topicId: "a", partition: 0, number: 0, to: 50 };
+  const own = new OwnLetters();
+  const count = (from: number, ...sent: number[]) =>
+    own.count({ read }, "g", [{ ...place, from, sent: new Set(sent) }]);
+  expect(await count(0)).toMatchObject({ count: 25, complete: false, backlogs: [{ to: 32 }] });
+  expect(await count(0)).toMatchObject({ count: 40, complete: true });
+  expect(await count(7, 10, 11)).toMatchObject({ count: 34, complete: true });
+  expect(readCount).toBe(50);
 });
 
 test("text stays text when it is cut, and other bytes become base64", () => {

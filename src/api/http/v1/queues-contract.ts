@@ -1,5 +1,6 @@
 /** The requests and responses of the routes for queues. The console imports their types. */
 import { z } from "zod";
+import { OUTCOMES } from "../../../core/model/outcome.ts";
 import { IdQuery, whole } from "./contract.ts";
 import { GroupPage, GroupSummary, GroupsQuery } from "./groups-contract.ts";
 import { TopicRecord } from "./records-contract.ts";
@@ -12,6 +13,17 @@ const failure = {
   topic: z.string(),
   deliveryCount: z.int(),
   reason: z.string(),
+};
+const dead = {
+  dead: count
+    .nullable()
+    .describe("The queue's letters that were neither sent back nor discarded; null if unknown"),
+  deadComplete: z.boolean().describe("False if only the oldest letters were counted"),
+};
+const workers = count.nullable().describe("Null if unknown");
+const change = {
+  outcome: z.enum(OUTCOMES).exclude(["refused"]).describe("A refusal is an error response"),
+  problems: z.array(z.string()).describe("Why letters were left out"),
 };
 const lost = count.nullable().describe("Unfinished jobs that have left the log; null if unknown");
 
@@ -29,8 +41,8 @@ export const QueuesQuery = GroupsQuery.pick({ offset: true, limit: true, search:
 export const QueuePage = GroupPage.omit({ groups: true }).extend({
   queues: z.array(
     GroupSummary.pick({ groupId: true, topics: true, lag: true }).extend({
-      workers: count,
-      dead: count.nullable().describe("Null if unknown"),
+      workers,
+      ...dead,
       problems: z.array(QueueProblem).nullable().describe("Null if unknown"),
     }),
   ),
@@ -63,7 +75,10 @@ export type DeadLetterPage = z.infer<typeof DeadLetterPage>;
 export const Queue = z.object({
   groupId: z.string(),
   paused: z.boolean(),
-  workers: count,
+  workers,
+  jobs: z
+    .object({ waiting: count.nullable(), active: count.nullable(), delayed: count.nullable() })
+    .describe("The sums of all partitions; null if an outage or a missing right hides a part"),
   partitions: z.array(
     z.object({
       topic: z.string(),
@@ -74,7 +89,8 @@ export const Queue = z.object({
     }),
   ),
   deadLetterTopic: z.string().nullable(),
-  dead: count.describe("Dead letters that were neither sent back nor discarded"),
+  ...dead,
+  deadBefore: z.string().nullable().describe("For `before` in a redrive or a discard"),
   lastErrors: z.array(z.object(failure)),
   lost,
   problems: z.array(QueueProblem).describe("What stops the queue, followed by warnings"),
@@ -83,16 +99,28 @@ export type Queue = z.infer<typeof Queue>;
 
 export const RedriveRequest = z.strictObject({
   letters: z
-    .union([z.literal("all"), z.array(z.strictObject(letter)).min(1).max(20)])
+    .union([z.literal("all"), z.array(z.strictObject(letter)).min(1).max(1_000)], {
+      error: 'expected "all", or 1 to 1000 letters with partition and offset',
+    })
     .describe('"all", or positions in the dead-letter topic'),
+  before: z.string().optional().describe("The queue's `deadBefore`. Later letters are left out"),
 });
 export type RedriveRequest = z.infer<typeof RedriveRequest>;
 
 export const Redriven = z.object({
+  ...change,
   sent: count,
   skipped: count.describe("Letters whose job is neither in them nor in its topic"),
 });
 export type Redriven = z.infer<typeof Redriven>;
 
-export const Discarded = z.object({ discarded: count });
+export const Discarded = z.object({ ...change, discarded: count });
 export type Discarded = z.infer<typeof Discarded>;
+
+export const Paused = z.object({
+  outcome: z
+    .enum(OUTCOMES)
+    .extract(["done", "nothing"])
+    .describe("nothing: it was in that state before"),
+});
+export type Paused = z.infer<typeof Paused>;

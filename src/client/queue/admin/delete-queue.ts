@@ -4,7 +4,7 @@ import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Admin } from "../../admin/admin.ts";
 import { backlogsOf, deadCount, orIfDenied } from "./letters.ts";
-import { countDead } from "./operations.ts";
+import { settingsOf } from "./operations.ts";
 
 /** Refuses while the default topic has letters. Returns a sentence about each thing that stays. */
 export async function deleteQueue(admin: Admin, groupId: string): Promise<string[]> {
@@ -15,7 +15,11 @@ export async function deleteQueue(admin: Admin, groupId: string): Promise<string
     const message = `the queue has ${count(ownCount, "dead letter")}; run \`ottla queue redrive\` or \`ottla queue discard\` first`;
     throw new OttlaError("INVALID_REQUEST", message);
   }
-  const namedCount = await countDead(admin, groupId, {}).catch(orIfDenied(0));
+  const namedCount = await settingsOf(admin, groupId)
+    .then(async ({ deadLetterTopic }) =>
+      deadCount(await backlogsOf(admin, groupId, deadLetterTopic)),
+    )
+    .catch(orIfDenied(0));
   const notes =
     namedCount === 0
       ? []

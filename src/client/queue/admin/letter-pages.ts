@@ -1,4 +1,7 @@
-/** Pages through dead letters, newest first. A cursor has the offset below which each partition goes on. */
+/**
+ * Pages through dead letters, newest first. A cursor has the offset below which each partition goes on. The `before`
+ * of a redrive or a discard has the same form.
+ */
 import { murmur2 } from "../../../core/base/murmur2.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
@@ -31,7 +34,8 @@ export async function letterPage<Letter extends QueueDeadLetter>(
   request: PageRequest<Letter>,
 ): Promise<LetterPage<Letter>> {
   const { bytesOf, cursor, limit, show } = request;
-  const ends = cursor === undefined ? undefined : parseCursor(cursor);
+  const ends =
+    cursor === undefined ? undefined : parseEnds(cursor, "cursor", "the cursor of an earlier page");
   if (ends?.has(TOPICS_ENTRY) && ends.get(TOPICS_ENTRY) !== topicsHash(backlogs, ends)) {
     const message = `the dead-letter topic of ${groupId} was changed or created again since the earlier page; start again without a cursor`;
     throw new OttlaError("INVALID_ARGUMENT", message, { field: "cursor" });
@@ -72,9 +76,36 @@ export async function letterPage<Letter extends QueueDeadLetter>(
     if (to > backlog.from && !next.has(partition)) next.set(partition, to);
     letters = trimmed(merged(letters, own));
   }
-  if (next.size === 0) return { letters, cursor: null };
-  next.set(TOPICS_ENTRY, topicsHash(backlogs, next));
-  return { letters, cursor: [...next].map((entry) => entry.join("-")).join(".") };
+  return { letters, cursor: next.size === 0 ? null : endsText(backlogs, next) };
+}
+
+/** Stands for the letters in these backlogs, and for no later one. */
+export function beforeOf(backlogs: readonly Backlog[]): string {
+  const filled = backlogs.filter(({ from, to }) => from < to);
+  return endsText(backlogs, new Map(filled.map(({ number, to }) => [number, to])));
+}
+
+/** The parts of the backlogs that `beforeOf` stood for. */
+export function backlogsBefore(
+  backlogs: readonly Backlog[],
+  groupId: string,
+  before: string | undefined,
+): readonly Backlog[] {
+  if (before === undefined) return backlogs;
+  const ends = parseEnds(before, "before", "the deadBefore of the queue's description");
+  if (ends.get(TOPICS_ENTRY) !== topicsHash(backlogs, ends)) {
+    const message = `the dead-letter topic of ${groupId} was changed or created again since its letters were counted; look at them again`;
+    throw new OttlaError("PREVIEW_OUTDATED", message, { field: "before" });
+  }
+  return backlogs.map((backlog) => {
+    const to = Math.max(backlog.from, Math.min(backlog.to, ends.get(backlog.number) ?? 0));
+    return { ...backlog, to, sent: new Set([...backlog.sent].filter((offset) => offset < to)) };
+  });
+}
+
+function endsText(backlogs: readonly Backlog[], ends: ReadonlyMap<number, number>): string {
+  const entries = [...ends, [TOPICS_ENTRY, topicsHash(backlogs, ends)]];
+  return entries.map((entry) => entry.join("-")).join(".");
 }
 
 function topicsHash(backlogs: readonly Backlog[], ends: ReadonlyMap<number, number>): number {
@@ -91,13 +122,11 @@ function merged<Letter extends QueueDeadLetter>(left: Letter[], right: Letter[])
   return [...all, ...left, ...right];
 }
 
-function parseCursor(cursor: string): Map<number, number> {
-  return new Map(
-    cursor.split(".").map((entry) => {
-      const match = /^(\d{1,9})-(\d{1,15})$/.exec(entry);
-      if (match !== null) return [Number(match[1]), Number(match[2])];
-      const message = `cursor is ${JSON.stringify(cursor.slice(0, 100))}; expected the cursor of an earlier page`;
-      throw new OttlaError("INVALID_ARGUMENT", message, { field: "cursor" });
-    }),
-  );
+function parseEnds(text: string, field: string, expected: string): Map<number, number> {
+  const entries = text.split(".").map((entry) => /^(\d{1,9})-(\d{1,15})$/.exec(entry));
+  if (entries.includes(null)) {
+    const message = `${field} is ${JSON.stringify(text.slice(0, 100))}; expected ${expected}`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field });
+  }
+  return new Map(entries.map((match) => [Number(match?.[1]), Number(match?.[2])]));
 }

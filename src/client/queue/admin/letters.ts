@@ -11,8 +11,9 @@ import {
 } from "../../../core/model/dead-letters.ts";
 import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { NONE } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
+import type { Timers } from "../../../ports/clock.ts";
+import type { Random } from "../../../ports/random.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { CallOptions } from "../../admin/types.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
@@ -31,6 +32,15 @@ export interface LetterRange {
 
 export interface QueueClients {
   readonly admin: Admin;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly signal?: AbortSignal | undefined;
+  /** False if the caller is known to lack the right. The brokers would audit the refused request. */
+  allows(
+    operation: "describe" | "describe-configs" | "read",
+    type: "topic" | "group",
+    name: string,
+  ): boolean;
   /** Returns the range's first records, or none if it has none. */
   read(range: LetterRange): Promise<readonly RawRecord[]>;
   send(topic: string, job: Job, compression: Compression): Promise<unknown>;
@@ -44,10 +54,14 @@ export interface Backlog extends LetterRange {
   readonly sent: Set<number>;
 }
 
+/** An offset of `<group>.redrive`. */
+export interface Marks {
+  readonly offset: number;
+  readonly metadata: string;
+}
+
 /** The size of an offset's metadata. */
 export const METADATA_BYTES = 4_096;
-/** Each failed attempt means that another caller has stored its marks. */
-const STORE_ATTEMPTS = 1_000;
 export const HEADER = "__dlq.errors.";
 
 /** Beside a named topic, the default one's partitions are numbered from here, which no topic reaches. */
@@ -74,6 +88,10 @@ export async function backlogsOf(
   return [...named, ...earlier.map((one) => ({ ...one, number: first + one.partition }))];
 }
 
+export function marksGroupOf(queueId: string): string {
+  return `${queueId}.redrive`;
+}
+
 export function orIfDenied<Value>(value: Value): (thrown: unknown) => Value {
   return (thrown) => {
     if (toOttlaError(thrown).code.endsWith("_AUTHORIZATION_FAILED")) return value;
@@ -81,6 +99,7 @@ export function orIfDenied<Value>(value: Value): (thrown: unknown) => Value {
   };
 }
 
+/** Includes the letters of others that share a named topic. */
 export function deadCount(backlogs: readonly Backlog[]): number {
   return backlogs.reduce((sum, { from, sent, to }) => sum + to - from - sent.size, 0);
 }
@@ -111,76 +130,40 @@ async function backlogsIn(
       partitions.map((each) => ({ ...each, offset: "end" })),
       call,
     ),
-    admin.listGroupOffsets(`${groupId}.redrive`, { partitions, ...call }),
+    admin.listGroupOffsets(marksGroupOf(groupId), { partitions, ...call }),
   ]);
   return ends.map(({ offset: to, partition }) => {
     const isOwn = (each: { readonly partition: number }): boolean => each.partition === partition;
-    const marked = marks.find(isOwn);
-    const from = Math.min(to, Math.max(starts.find(isOwn)?.offset ?? 0, marked?.offset ?? 0));
-    const sent = markedOffsets(marked?.metadata ?? "", from, to);
-    return { topic, topicId: described.id, partition, number: partition, from, to, sent };
+    const from = starts.find(isOwn)?.offset ?? 0;
+    const whole = { topic, topicId: described.id, partition, number: partition, from, to };
+    return remaining(whole, marks.find(isOwn) ?? { offset: 0, metadata: "" });
   });
+}
+
+/** What the marks leave of a backlog. */
+export function remaining(backlog: Omit<Backlog, "sent">, { metadata, offset }: Marks): Backlog {
+  const from = Math.min(backlog.to, Math.max(backlog.from, offset));
+  return { ...backlog, from, sent: markedOffsets(metadata, from, backlog.to) };
 }
 
 /** The offset and metadata that mark `sent` and all below `below`. Undefined if they are too many. */
 export function marksOf(
   sent: ReadonlySet<number>,
   below: number,
-): { offset: number; metadata: string } | undefined {
+  maxBytes = METADATA_BYTES,
+): Marks | undefined {
   let offset = below;
   while (sent.has(offset)) offset++;
   const above = [...sent].filter((each) => each > offset).sort((left, right) => left - right);
   if (above.length > MARKED_COUNT) return undefined;
   // Release 0.3.0 reads single offsets only, so runs are written only where those do not fit.
-  let metadata = above.slice(0, METADATA_BYTES).join();
-  if (metadata.length > METADATA_BYTES) {
+  let metadata = above.slice(0, maxBytes).join();
+  if (metadata.length > maxBytes) {
     const part = (one: number): string =>
       !sent.has(one - 1) ? `,${one}` : sent.has(one + 1) ? "" : `-${one}`;
     metadata = above.map(part).join("").slice(1);
   }
-  return metadata.length > METADATA_BYTES ? undefined : { offset, metadata };
-}
-
-/** Adds marks to the stored ones. Writing over those would revive what a concurrent call has discarded. */
-export async function addMarks(
-  admin: Admin,
-  groupId: string,
-  { partition, topic }: Backlog,
-  added: { readonly offset: number; readonly metadata: string },
-): Promise<void> {
-  const id = `${groupId}.redrive`;
-  const partitions = [{ topic, partition }];
-  for (let attempt = 1; ; attempt++) {
-    const [stored] = await admin.listGroupOffsets(id, { partitions });
-    const { metadata = "", offset = NONE } = stored ?? {};
-    const below = Math.max(offset, added.offset);
-    const both = [metadata, added.metadata].flatMap((one) => [
-      ...markedOffsets(one, below, Infinity),
-    ]);
-    const marks = marksOf(new Set(both), below);
-    if (marks === undefined) throw tooManyMarks();
-    try {
-      const replaces = { offset, metadata };
-      return await admin.alterGroupOffsets(id, [{ topic, partition, ...marks, replaces }]);
-    } catch (thrown) {
-      const isOutdated = toOttlaError(thrown).code === "INVALID_UPDATE_VERSION";
-      if (!isOutdated || attempt === STORE_ATTEMPTS) throw thrown;
-    }
-  }
-}
-
-export function tooManyMarks(): OttlaError {
-  return new OttlaError(
-    "INVALID_REQUEST",
-    "too many letters of a partition were sent back or discarded ahead of an older one; choose that one too, or all",
-    { field: "letters" },
-  );
-}
-
-/** How many more letters fit into the marks, whichever of them are sent. */
-export function markableCount({ sent, to }: Backlog, below: number): number {
-  const usedBytes = marksOf(sent, below)?.metadata.length ?? METADATA_BYTES;
-  return Math.floor((METADATA_BYTES - usedBytes) / `,${to}`.length);
+  return metadata.length > maxBytes ? undefined : { offset, metadata };
 }
 
 export async function* pagesOf(
@@ -197,7 +180,11 @@ export async function* pagesOf(
 }
 
 export function isDead(letter: RawRecord, groupId: string, { sent }: Backlog): boolean {
-  return !sent.has(letter.offset) && headerText(letter, `${HEADER}group`) === groupId;
+  return !sent.has(letter.offset) && isOf(letter, groupId);
+}
+
+export function isOf(letter: RawRecord, groupId: string): boolean {
+  return headerText(letter, `${HEADER}group`) === groupId;
 }
 
 export function letterOf(record: RawRecord): QueueDeadLetter {

@@ -3,41 +3,63 @@ import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { type QueueProblem, queueProblem } from "../../../core/model/queue-problems.ts";
 import type { Admin } from "../../admin/admin.ts";
+import type { ShareGroupDiagnosis } from "../../admin/share-offsets.ts";
 import type { CallOptions } from "../../admin/types.ts";
 import { DEAD_LETTER_KEY } from "../options.ts";
-import { type LetterPage, letterPage, type PageRequest } from "./letter-pages.ts";
+import { beforeOf, type LetterPage, letterPage, type PageRequest } from "./letter-pages.ts";
 import {
   type Backlog,
   backlogsOf,
-  deadCount,
   letterOf,
+  marksGroupOf,
   orIfDenied,
   type QueueClients,
 } from "./letters.ts";
-import type { QueueDeadLetter, QueueDescription } from "./types.ts";
+import { type LetterCount, needsReading, type OwnLetters } from "./own-letters.ts";
+import type { PauseResult, QueueDeadLetter, QueueDescription, QueueJobs } from "./types.ts";
 
-type Jobs = Pick<QueueDescription, "workers" | "partitions" | "problems" | "lost">;
+type Jobs = Pick<QueueDescription, "workers" | "jobs" | "partitions" | "problems" | "lost">;
+type Letters = Pick<
+  QueueDescription,
+  "dead" | "deadComplete" | "deadBefore" | "lastErrors" | "problems"
+>;
 
 const PAUSED_KEY = "share.paused";
 const LAST_ERRORS = 10;
+const RIGHTS = { describe: "Describe", "describe-configs": "DescribeConfigs", read: "Read" };
+const UNKNOWN_JOBS = { waiting: null, active: null, delayed: null };
 /** Longer than a failover. Operators describe a queue during an outage, and should not wait for long. */
 const PATIENT = { timeoutMs: 8_000 };
 
-export async function setPaused(admin: Admin, groupId: string, isPaused: boolean): Promise<void> {
+/** The setting is written in any case, because the broker that was asked may be behind. */
+export async function setPaused(
+  clients: QueueClients,
+  groupId: string,
+  isPaused: boolean,
+): Promise<PauseResult> {
+  const { admin } = clients;
   await workersOf(admin, groupId);
+  const settings = clients.allows("describe-configs", "group", groupId)
+    ? await settingsOf(admin, groupId).catch(orIfDenied(undefined))
+    : undefined;
+  const wasPaused =
+    settings?.paused ??
+    (await admin.diagnoseShareGroup(groupId)).problems?.some(({ reason }) => reason === "paused");
   await admin.alterGroupConfigs(groupId, { [PAUSED_KEY]: isPaused ? true : null });
+  return { outcome: wasPaused === isPaused ? "nothing" : "done" };
 }
 
-/** A part of the cluster that is down becomes a problem of the queue, not an error. */
+/** A figure that an outage or a missing right hides is null, and a problem says why. */
 export async function describeQueue(
   clients: QueueClients,
   groupId: string,
+  own: OwnLetters,
 ): Promise<QueueDescription> {
   const { admin } = clients;
   const { deadLetterTopic, paused } = await settingsOf(admin, groupId);
   const [jobs, letters] = await Promise.all([
     jobsOf(admin, groupId, paused),
-    lettersOf(clients, groupId, deadLetterTopic),
+    lettersOf(clients, groupId, deadLetterTopic, own),
   ]);
   const problems = [...jobs.problems, ...letters.problems];
   return { groupId, paused, ...jobs, deadLetterTopic, ...letters, problems };
@@ -47,28 +69,68 @@ async function lettersOf(
   clients: QueueClients,
   groupId: string,
   topic: string | null,
-): Promise<Pick<QueueDescription, "dead" | "lastErrors" | "problems">> {
+  own: OwnLetters,
+): Promise<Letters> {
   try {
-    const backlogs = await backlogsOf(clients.admin, groupId, topic, PATIENT);
-    const page = await letterPage(clients, groupId, backlogs, {
+    const { backlogs, complete, count } = await countIn(clients, groupId, topic, own, PATIENT);
+    // Describe on the group is enough to count the letters in its default topic.
+    const readable = backlogs.filter((one) => clients.allows("read", "topic", one.topic));
+    const page = await letterPage(clients, groupId, count === 0 ? [] : readable, {
       limit: LAST_ERRORS,
       show: letterOf,
-    }).catch((thrown: unknown) => {
-      // Describe on the group is enough to count the letters in its default topic.
-      if (backlogs.some((one) => one.topic !== defaultLetterTopic(groupId))) throw thrown;
-      return orIfDenied({ letters: [] })(thrown);
-    });
-    return { dead: deadCount(backlogs), lastErrors: page.letters, problems: [] };
+    }).catch(orIfDenied({ letters: [] }));
+    const counted = { dead: count, deadComplete: complete, deadBefore: beforeOf(backlogs) };
+    return { ...counted, lastErrors: page.letters, problems: [] };
   } catch (thrown) {
-    const message = `The dead letters cannot be counted: ${outageOf(thrown)}.`;
-    const problems = [queueProblem("dead-letters-unreadable", message, topic ?? "")];
-    return { dead: 0, lastErrors: [], problems };
+    const { code, message } = toOttlaError(thrown);
+    const isDenied = code.endsWith("_AUTHORIZATION_FAILED");
+    const problem = queueProblem(
+      isDenied ? "dead-letters-hidden" : "dead-letters-unreadable",
+      `The dead letters cannot be counted: ${isDenied ? message : outageOf(thrown)}.`,
+      topic ?? "",
+    );
+    return {
+      dead: null,
+      deadComplete: false,
+      deadBefore: null,
+      lastErrors: [],
+      problems: [problem],
+    };
   }
 }
 
-export async function countDead(admin: Admin, groupId: string, call: CallOptions): Promise<number> {
-  const { deadLetterTopic } = await settingsOf(admin, groupId);
-  return deadCount(await backlogsOf(admin, groupId, deadLetterTopic, call));
+export async function countDead(
+  clients: QueueClients,
+  groupId: string,
+  own: OwnLetters,
+  call: CallOptions,
+): Promise<LetterCount> {
+  need(clients, "describe-configs", "group", groupId);
+  const { deadLetterTopic } = await settingsOf(clients.admin, groupId);
+  return await countIn(clients, groupId, deadLetterTopic, own, call);
+}
+
+async function countIn(
+  clients: QueueClients,
+  groupId: string,
+  topic: string | null,
+  own: OwnLetters,
+  call: CallOptions,
+): Promise<LetterCount> {
+  if (topic !== null && topic !== defaultLetterTopic(groupId)) {
+    need(clients, "describe", "topic", topic);
+    need(clients, "describe", "group", marksGroupOf(groupId));
+  }
+  const backlogs = await backlogsOf(clients.admin, groupId, topic, call);
+  for (const one of backlogs.filter(needsReading)) need(clients, "read", "topic", one.topic);
+  return await own.count(clients, groupId, backlogs);
+}
+
+function need(clients: QueueClients, ...right: Parameters<QueueClients["allows"]>): void {
+  if (clients.allows(...right)) return;
+  const [operation, type, name] = right;
+  const code = type === "topic" ? "TOPIC_AUTHORIZATION_FAILED" : "GROUP_AUTHORIZATION_FAILED";
+  throw new OttlaError(code, `you need ${RIGHTS[operation]} on ${type} ${name}`);
 }
 
 export async function listDeadLetters<Letter extends QueueDeadLetter>(
@@ -106,32 +168,48 @@ async function letterTopicOf(admin: Admin, groupId: string): Promise<string | nu
 
 async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise<Jobs> {
   try {
-    const membersCount = await workersOf(admin, groupId, PATIENT);
+    // The members are hidden if one of their topics is.
+    const membersCount = await workersOf(admin, groupId, PATIENT).catch((thrown: unknown) => {
+      if (toOttlaError(thrown).code === "TOPIC_AUTHORIZATION_FAILED") return null;
+      throw thrown;
+    });
     const diagnosis = await admin.diagnoseShareGroup(groupId, PATIENT);
-    const { partitions: offsets, problems } = diagnosis;
     const workers = diagnosis.workers ?? membersCount;
-    const partitions = offsets
-      .filter(({ startOffset }) => startOffset >= 0)
-      .map(({ delayedCount: delayed = 0, lag, lockedCount: active = 0, partition, topic }) => {
-        if (lag < 0) return { topic, partition, waiting: null, active: null, delayed };
-        return { topic, partition, waiting: Math.max(0, lag - active - delayed), active, delayed };
-      });
-    if (problems !== null) {
-      const lost = offsets.reduce((sum, { lostCount }) => sum + lostCount, 0);
-      return { workers, partitions, lost, problems };
-    }
+    const counts = { workers, ...countJobs(diagnosis) };
+    if (diagnosis.problems !== null) return { ...counts, problems: diagnosis.problems };
     // Older brokers report no problems, but these two are plain to see.
     const plain: QueueProblem[] = [];
     if (isPaused) plain.push(queueProblem("paused", "The queue is paused."));
-    else if (workers === 0 && partitions.some(({ waiting }) => waiting)) {
+    else if (workers === 0 && counts.partitions.some(({ waiting }) => waiting)) {
       plain.push(queueProblem("no-workers", "Jobs are waiting, and the queue has no worker."));
     }
-    return { workers, partitions, lost: null, problems: plain };
+    return { ...counts, problems: plain };
   } catch (thrown) {
     const message = `The group's coordinator is unavailable, so workers and jobs cannot be counted: ${outageOf(thrown)}.`;
     const problems = [queueProblem("coordinator-unavailable", message)];
-    return { workers: 0, partitions: [], lost: null, problems };
+    return { workers: null, jobs: UNKNOWN_JOBS, partitions: [], lost: null, problems };
   }
+}
+
+/** A sum is unknown if a partition is hidden or offline, even one that no worker has read yet. */
+export function countJobs({
+  partitions: offsets,
+  problems,
+}: ShareGroupDiagnosis): Pick<Jobs, "jobs" | "partitions" | "lost"> {
+  const has = (wanted: string) => problems?.some(({ reason }) => reason === wanted) === true;
+  const partitions = offsets
+    .filter(({ startOffset }) => startOffset >= 0)
+    .map(({ delayedCount: delayed = 0, lag, lockedCount: active = 0, partition, topic }) => {
+      if (lag < 0) return { topic, partition, waiting: null, active: null, delayed };
+      return { topic, partition, waiting: Math.max(0, lag - active - delayed), active, delayed };
+    });
+  if (has("topics-hidden")) return { jobs: UNKNOWN_JOBS, partitions, lost: null };
+  const sum = (state: keyof QueueJobs): number =>
+    partitions.reduce((all, one) => all + (one[state] ?? 0), 0);
+  const isOffline = has("partition-offline") || partitions.some(({ waiting }) => waiting === null);
+  const ofLeaders = isOffline ? UNKNOWN_JOBS : { waiting: sum("waiting"), active: sum("active") };
+  const lost = problems && offsets.reduce((all, { lostCount }) => all + lostCount, 0);
+  return { jobs: { ...ofLeaders, delayed: sum("delayed") }, partitions, lost };
 }
 
 /** Throws any error that does not come from an outage. */
@@ -148,7 +226,7 @@ async function workersOf(admin: Admin, groupId: string, call: CallOptions = {}):
   throw new OttlaError("GROUP_ID_NOT_FOUND", `${groupId} is not a share group`);
 }
 
-async function settingsOf(
+export async function settingsOf(
   admin: Admin,
   groupId: string,
 ): Promise<Pick<QueueDescription, "deadLetterTopic" | "paused">> {

@@ -6,11 +6,13 @@ import { Admin } from "../../admin/admin.ts";
 import { parseGroupId } from "../../admin/group-config-arguments.ts";
 import { Consumer } from "../../consumer/consumer.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
+import { clientEnvironment } from "../../environment.ts";
 import type { ClientOptions } from "../../options.ts";
 import { Producer } from "../../producer/producer.ts";
 import { arrayOf, integer, object, optional, string } from "../../shapes.ts";
 import { jobOf, type LetterRange, letterOf, type QueueClients } from "./letters.ts";
 import { describeQueue, listDeadLetters, setPaused } from "./operations.ts";
+import { OwnLetters } from "./own-letters.ts";
 import { discard, redrive } from "./redrive.ts";
 import type {
   DeadLetterId,
@@ -18,6 +20,7 @@ import type {
   DeadLettersOptions,
   DiscardOptions,
   DiscardResult,
+  PauseResult,
   QueueDescription,
   RedriveOptions,
   RedriveResult,
@@ -39,13 +42,19 @@ const parseLetters = arrayOf(
 export class QueueAdmin implements AsyncDisposable {
   readonly #options: ClientOptions;
   readonly #clients: QueueClients;
+  readonly #ownLetters = new OwnLetters();
   /** By compression. */
   readonly #producers = new Map<string, Producer>();
 
   constructor(options: ClientOptions) {
     this.#options = options;
+    const admin = new Admin(options);
+    const { random, timers } = clientEnvironment(options.environment, "", options);
     this.#clients = {
-      admin: new Admin(options),
+      admin,
+      random,
+      timers,
+      allows: () => true,
       read: (range) => this.#read(range),
       send: (topic, job, compressionType) => {
         const own = {
@@ -62,7 +71,7 @@ export class QueueAdmin implements AsyncDisposable {
   }
 
   async describe(groupId: string): Promise<QueueDescription> {
-    return await describeQueue(this.#clients, parseGroupId(groupId));
+    return await describeQueue(this.#clients, parseGroupId(groupId), this.#ownLetters);
   }
 
   /** One page of the dead letters that were not sent back, from all partitions, with their jobs. */
@@ -77,28 +86,37 @@ export class QueueAdmin implements AsyncDisposable {
   }
 
   /** Stops deliveries to every worker. Workers can still settle the jobs that they hold. */
-  async pause(groupId: string): Promise<void> {
-    await setPaused(this.#clients.admin, parseGroupId(groupId), true);
+  async pause(groupId: string): Promise<PauseResult> {
+    return await setPaused(this.#clients, parseGroupId(groupId), true);
   }
 
-  async resume(groupId: string): Promise<void> {
-    await setPaused(this.#clients.admin, parseGroupId(groupId), false);
+  async resume(groupId: string): Promise<PauseResult> {
+    return await setPaused(this.#clients, parseGroupId(groupId), false);
   }
 
-  /** Writes the jobs of dead letters to their topics again, where every group of the topic gets them. */
+  /**
+   * Writes the jobs of dead letters to their topics again, where every group of the topic gets them. Concurrent
+   * calls take turns, so they send each job once.
+   */
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
     // A misspelt selection must not send every letter.
-    refuseUnknown("redrive", options, ["letters"]);
-    const letters = optional(parseLetters)(options?.letters, "letters");
-    return await redrive(this.#clients, parseGroupId(groupId), letters);
+    refuseUnknown("redrive", options, ["letters", "before"]);
+    const letters = optional(parseLetters)(options?.letters, "letters") ?? "all";
+    const before = optional(string)(options?.before, "before");
+    return await redrive(this.#clients, parseGroupId(groupId), { letters, before });
   }
 
   /** Gives dead letters up for good. They are no longer listed or counted, and retention removes them. */
   async discard(groupId: string, options: DiscardOptions): Promise<DiscardResult> {
-    refuseUnknown("discard", options, ["letters"]);
-    const letters =
-      options?.letters === "all" ? undefined : parseLetters(options?.letters, "letters");
-    return await discard(this.#clients, parseGroupId(groupId), letters);
+    refuseUnknown("discard", options, ["letters", "before"]);
+    const letters = options?.letters === "all" ? "all" : parseLetters(options?.letters, "letters");
+    const before = optional(string)(options?.before, "before");
+    return await discard(
+      this.#clients,
+      parseGroupId(groupId),
+      { letters, before },
+      this.#ownLetters,
+    );
   }
 
   async close(): Promise<void> {

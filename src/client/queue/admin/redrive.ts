@@ -1,57 +1,65 @@
 /** Writes the jobs of dead letters to their topics again, or discards the letters. */
+import { count } from "../../../core/base/text.ts";
 import { LETTERS_SOURCES } from "../../../core/config/letter-keys.ts";
 import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
 import { headerText } from "../../consumer/headers.ts";
+import { backlogsBefore } from "./letter-pages.ts";
 import {
-  addMarks,
   type Backlog,
   deadCount,
   HEADER,
   isDead,
+  isOf,
   type Job,
   jobOf,
   letterOf,
-  markableCount,
-  marksOf,
+  type Marks,
   orIfDenied,
   pagesOf,
   type QueueClients,
-  tooManyMarks,
 } from "./letters.ts";
+import { claimableMarks, markableCount, PartitionMarks, tooManyMarks } from "./marks.ts";
 import { queueBacklogs } from "./operations.ts";
-import type { DeadLetterId, DiscardResult, RedriveResult } from "./types.ts";
+import { countIn, OwnLetters } from "./own-letters.ts";
+import type { DeadLetterId, DiscardOptions, DiscardResult, RedriveResult } from "./types.ts";
+
+type Store = (added?: Marks) => Promise<void>;
 
 const REFUSALS = /^(MESSAGE_TOO_LARGE|INVALID_RECORD|TOPIC_AUTHORIZATION_FAILED)$/;
 const GONE = /^(CORRUPT_MESSAGE|UNKNOWN_TOPIC_OR_PARTITION|INVALID_ARGUMENT)$/;
 const STEP_COUNT = 250;
+/** Selected letters are read one by one, and each may have megabytes. */
+const SELECTED_STEP_COUNT = 20;
 /** A job may have fitted into its topic only because its producer compressed it. */
 const COMPRESSIONS = ["none", "gzip", "zstd", "lz4"] as const;
 
 /**
- * A letter is marked after its job is written, so a call that fails may have sent some unmarked. A
- * letter that its topic cannot take stays a dead letter, and fails the call after the others are sent.
+ * A letter is marked after its job is written, so a call that fails may have sent some unmarked. A letter that
+ * its topic cannot take stays a dead letter. The call rejects with that refusal if it has changed nothing.
  */
 export async function redrive(
   clients: QueueClients,
   groupId: string,
-  selection: readonly DeadLetterId[] | undefined,
+  request: DiscardOptions,
 ): Promise<RedriveResult> {
   const { admin } = clients;
-  const backlogs = await queueBacklogs(admin, groupId);
+  const chosen = await choose(clients, groupId, request);
   const topics = new Set([
     ...(await admin.listShareGroupOffsets(groupId)).map(({ topic }) => topic),
-    ...(await recordedSources(admin, groupId, backlogs)),
+    ...(await recordedSources(admin, groupId, [...chosen.parts.keys()])),
   ]);
-  const run = new Redrive(clients, groupId, topics);
-  if (selection === undefined) for (const backlog of backlogs) await run.sendAll(backlog);
-  else {
-    for (const [backlog, letters] of await selected(clients, groupId, backlogs, selection)) {
-      for (const { offset } of letters) backlog.sent.delete(offset);
-      await run.send(backlog, letters, backlog.from);
+  const run = new Redrive(clients, groupId, topics, chosen.goneCount);
+  try {
+    for (const [part, offsets] of chosen.parts) {
+      await new PartitionMarks(clients, groupId, part).whileClaimed((backlog, store) =>
+        offsets ? run.sendSelected(backlog, offsets, store) : run.sendAll(backlog, store),
+      );
     }
+  } catch (thrown) {
+    throw interrupted(thrown, "sent back", run.sentCount);
   }
   return run.result();
 }
@@ -60,21 +68,48 @@ export async function redrive(
 export async function discard(
   clients: QueueClients,
   groupId: string,
-  selection: readonly DeadLetterId[] | undefined,
+  request: DiscardOptions,
+  own = new OwnLetters(),
 ): Promise<DiscardResult> {
-  const backlogs = await queueBacklogs(clients.admin, groupId);
-  const discarded = selection?.length ?? deadCount(backlogs);
-  const chosen =
-    selection === undefined
-      ? backlogs.filter(({ from, to }) => from < to)
-      : [...(await selected(clients, groupId, backlogs, selection)).keys()];
-  await Promise.all(
-    chosen.map(async (backlog) => {
-      const marks = marksOf(backlog.sent, selection === undefined ? backlog.to : backlog.from);
-      if (marks !== undefined) await addMarks(clients.admin, groupId, backlog, marks);
-    }),
-  );
-  return { discarded };
+  const chosen = await choose(clients, groupId, request);
+  let { goneCount } = chosen;
+  let discarded = 0;
+  try {
+    for (const [backlog, offsets] of chosen.parts) {
+      const marks = new PartitionMarks(clients, groupId, backlog);
+      if (offsets === undefined) {
+        const survey = await own.survey(clients, groupId, backlog);
+        discarded += countIn(survey, await marks.add({ offset: backlog.to, metadata: "" }));
+        continue;
+      }
+      const before = await marks.add(marksWith(backlog, offsets));
+      const leftCount = offsets.filter((offset) => isLeft(before, offset)).length;
+      discarded += leftCount;
+      goneCount += offsets.length - leftCount;
+    }
+  } catch (thrown) {
+    throw interrupted(thrown, "discarded", discarded);
+  }
+  const problems = goneProblems(goneCount);
+  return { outcome: outcomeOf(discarded, problems), discarded, problems };
+}
+
+function outcomeOf(changedCount: number, problems: readonly string[]): DiscardResult["outcome"] {
+  if (changedCount === 0) return "nothing";
+  return problems.length === 0 ? "done" : "partly";
+}
+
+function goneProblems(goneCount: number): string[] {
+  if (goneCount === 0) return [];
+  return [
+    `${count(goneCount, "selected letter")} had been sent back, discarded or removed before.`,
+  ];
+}
+
+function interrupted(thrown: unknown, verb: string, changedCount: number): unknown {
+  if (changedCount === 0 || !(thrown instanceof OttlaError)) return thrown;
+  const message = `${thrown.message}; letters ${verb} before that: ${changedCount}`;
+  return new OttlaError(thrown.code, message, { cause: thrown });
 }
 
 /** The topics that the broker has taken letters from, which a deleted queue no longer reads. */
@@ -94,23 +129,58 @@ class Redrive {
   readonly #groupId: string;
   readonly #topics: ReadonlySet<string>;
   readonly #counts = { sent: 0, skipped: 0 };
+  #goneCount: number;
+  #refusedCount = 0;
+  /** The first one. */
   #refusal: OttlaError | undefined;
-  #hasMarked = false;
+  #hasStopped = false;
 
-  constructor(clients: QueueClients, groupId: string, topics: ReadonlySet<string>) {
+  constructor(
+    clients: QueueClients,
+    groupId: string,
+    topics: ReadonlySet<string>,
+    goneCount: number,
+  ) {
     this.#clients = clients;
     this.#groupId = groupId;
     this.#topics = topics;
+    this.#goneCount = goneCount;
+  }
+
+  get sentCount(): number {
+    return this.#counts.sent;
   }
 
   result(): RedriveResult {
-    if (this.#refusal === undefined) return this.#counts;
-    const { code, message } = this.#refusal;
-    const text = `${message}; it stays a dead letter (other letters sent back: ${this.#counts.sent})`;
-    throw new OttlaError(code, text, { cause: this.#refusal });
+    const { sent, skipped } = this.#counts;
+    const refusal = this.#refusal ?? (this.#hasStopped ? tooManyMarks() : undefined);
+    if (refusal !== undefined && sent + skipped === 0) {
+      const message = `no letter was sent back: ${refusal.message}`;
+      throw new OttlaError(refusal.code, message, { cause: refusal });
+    }
+    const problems = goneProblems(this.#goneCount);
+    if (skipped > 0) problems.push(`Skipped ${count(skipped, "letter")} without a job to send.`);
+    if (this.#refusal !== undefined) {
+      const letters = count(this.#refusedCount, "letter");
+      problems.push(`Left ${letters}. The first refusal was: ${this.#refusal.message}.`);
+    }
+    if (this.#hasStopped) problems.push(`Stopped early, because ${tooManyMarks().message}.`);
+    return { outcome: outcomeOf(sent + skipped, problems), sent, skipped, problems };
   }
 
-  async sendAll(backlog: Backlog): Promise<void> {
+  async sendSelected(backlog: Backlog, offsets: readonly number[], store: Store): Promise<void> {
+    for (let at = 0; at < offsets.length; at += SELECTED_STEP_COUNT) {
+      const letters: RawRecord[] = [];
+      for (const offset of offsets.slice(at, at + SELECTED_STEP_COUNT)) {
+        const letter = isLeft(backlog, offset) && (await letterAt(this.#clients, backlog, offset));
+        if (letter) letters.push(letter);
+        else this.#goneCount++;
+      }
+      if (!(await this.#send(backlog, letters, backlog.from, store))) return;
+    }
+  }
+
+  async sendAll(backlog: Backlog, store: Store): Promise<void> {
     const { sent } = backlog;
     /** The first letter that stays. */
     let left: number | undefined;
@@ -122,7 +192,7 @@ class Redrive {
         const dead = some.filter((each) => isDead(each, this.#groupId, backlog));
         for (const each of some) if (!dead.includes(each)) sent.add(each.offset);
         const below = left ?? (some.at(-1) as RawRecord).offset + 1;
-        if (!(await this.send(backlog, dead, below))) return;
+        if (!(await this.#send(backlog, dead, below, store))) return;
         left ??= dead.find(({ offset }) => !sent.has(offset))?.offset;
         if (left === undefined) for (const { offset } of some) sent.delete(offset);
       }
@@ -130,10 +200,15 @@ class Redrive {
   }
 
   /** False if too many letters stay to remember further ones that were sent. */
-  async send(backlog: Backlog, letters: readonly RawRecord[], below: number): Promise<boolean> {
+  async #send(
+    backlog: Backlog,
+    letters: readonly RawRecord[],
+    below: number,
+    store: Store,
+  ): Promise<boolean> {
     const { sent } = backlog;
     const marksFor = (done: ReadonlySet<number>) =>
-      marksOf(
+      claimableMarks(
         done,
         letters.reduce(
           (least, { offset }) => (done.has(offset) ? least : Math.min(least, offset)),
@@ -141,14 +216,16 @@ class Redrive {
         ),
       );
     const own = letters.filter((letter) => this.#isOwn(letter));
-    if (marksFor(new Set([...sent, ...own.map(({ offset }) => offset)])) === undefined)
+    if (marksFor(new Set([...sent, ...own.map(({ offset }) => offset)])) === undefined) {
+      this.#hasStopped = true;
       return false;
+    }
     const jobs: (Job | OttlaError | undefined)[] = [];
     for (const letter of own) jobs.push(await this.#jobOf(letter).catch(asRefusal));
-    // A caller who may not store the marks must send nothing, or each try would repeat the jobs.
-    if (!this.#hasMarked) await this.#mark(backlog, marksFor(sent));
     // With the time of a clock that is behind, the jobs would expire while their letters count as sent.
     const timestamp = await this.#clients.admin.clusterTime();
+    // Another caller may have taken over while the letters were read.
+    if (own.length > 0) await store();
     const sendOne = async (letter: RawRecord, at: number): Promise<void> => {
       const job = jobs[at];
       if (job instanceof OttlaError) throw job;
@@ -165,20 +242,20 @@ class Redrive {
       [outcomes[at]] = await Promise.allSettled([sendOne(own[at] as RawRecord, at)]);
     }
     const marks = marksFor(sent);
-    await this.#mark(backlog, marks);
+    await store(marks);
     for (const outcome of outcomes) {
       if (outcome.status === "fulfilled") continue;
       const error = toOttlaError(outcome.reason);
       if (!REFUSALS.test(error.code)) throw error;
-      this.#refusal ??= error;
+      this.#refuse(error);
     }
+    this.#hasStopped ||= marks === undefined;
     return marks !== undefined;
   }
 
-  async #mark(backlog: Backlog, marks: ReturnType<typeof marksOf>): Promise<void> {
-    if (marks === undefined) return;
-    await addMarks(this.#clients.admin, this.#groupId, backlog, marks);
-    this.#hasMarked = true;
+  #refuse(error: OttlaError): void {
+    this.#refusal ??= error;
+    this.#refusedCount++;
   }
 
   /** Anyone who can write a letter chooses its headers, and the caller may have wider rights. */
@@ -186,7 +263,7 @@ class Redrive {
     const { topic } = letterOf(letter);
     if (this.#topics.has(topic) || isEmpty(jobOf(letter))) return true;
     const message = `the dead letter ${nameOf(letter)} names the topic "${topic}", which share group ${this.#groupId} does not read`;
-    this.#refusal ??= new OttlaError("INVALID_REQUEST", message);
+    this.#refuse(new OttlaError("INVALID_REQUEST", message));
     return false;
   }
 
@@ -247,30 +324,61 @@ async function sendJob(clients: QueueClients, letter: RawRecord, job: Job): Prom
   throw new OttlaError("MESSAGE_TOO_LARGE", message, { cause: refusal });
 }
 
-/** Reads and checks the whole selection before anything is sent, and adds it to `sent`. */
-async function selected(
+interface Choice {
+  /** The selected offsets of each backlog, or undefined for all. */
+  readonly parts: ReadonlyMap<Backlog, readonly number[] | undefined>;
+  /** Selected letters that are no longer dead. */
+  readonly goneCount: number;
+}
+
+/** Checks the whole selection before anything is changed. */
+async function choose(
   clients: QueueClients,
   groupId: string,
-  backlogs: readonly Backlog[],
-  selection: readonly DeadLetterId[],
-): Promise<Map<Backlog, RawRecord[]>> {
-  const found = new Map<Backlog, RawRecord[]>();
-  for (const id of selection) {
+  { before, letters }: DiscardOptions,
+): Promise<Choice> {
+  const backlogs = backlogsBefore(await queueBacklogs(clients.admin, groupId), groupId, before);
+  if (letters === "all") {
+    const filled = backlogs.filter((backlog) => deadCount([backlog]) > 0);
+    return { parts: new Map(filled.map((backlog) => [backlog, undefined])), goneCount: 0 };
+  }
+  const parts = new Map<Backlog, number[]>();
+  let goneCount = 0;
+  for (const id of new Map(letters.map((each) => [nameOf(each), each])).values()) {
     const { offset, partition } = id;
-    const backlog = backlogs.find(
-      (one) => one.number === partition && one.from <= offset && offset < one.to,
-    );
-    const [letter] = backlog
-      ? await clients.read({ ...backlog, from: offset, to: offset + 1 })
-      : [];
-    if (backlog === undefined || letter === undefined || !isDead(letter, groupId, backlog)) {
-      const message = `${nameOf(id)} is not a dead letter of ${groupId}, or was sent back or discarded before`;
+    const backlog = backlogs.find((one) => one.number === partition && offset < one.to);
+    if (backlog !== undefined && !isLeft(backlog, offset)) {
+      goneCount++;
+      continue;
+    }
+    const letter = backlog && (await letterAt(clients, backlog, offset));
+    if (backlog === undefined || letter === undefined || !isOf(letter, groupId)) {
+      const message = `${nameOf(id)} is not a dead letter of ${groupId}`;
       throw new OttlaError("INVALID_REQUEST", message, { field: "letters" });
     }
-    if (marksOf(backlog.sent.add(offset), backlog.from) === undefined) throw tooManyMarks();
-    found.set(backlog, [...(found.get(backlog) ?? []), letter]);
+    parts.set(backlog, [...(parts.get(backlog) ?? []), offset]);
   }
-  return found;
+  for (const [backlog, offsets] of parts) marksWith(backlog, offsets);
+  return { parts, goneCount };
+}
+
+/** Throws if they do not fit. */
+function marksWith({ from, sent }: Backlog, offsets: readonly number[]): Marks {
+  const marks = claimableMarks(new Set([...sent, ...offsets]), from);
+  if (marks === undefined) throw tooManyMarks();
+  return marks;
+}
+
+function isLeft({ from, sent }: Backlog, offset: number): boolean {
+  return offset >= from && !sent.has(offset);
+}
+
+async function letterAt(
+  clients: QueueClients,
+  backlog: Backlog,
+  offset: number,
+): Promise<RawRecord | undefined> {
+  return (await clients.read({ ...backlog, from: offset, to: offset + 1 }))[0];
 }
 
 function nameOf({ offset, partition }: DeadLetterId): string {

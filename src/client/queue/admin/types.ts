@@ -48,16 +48,29 @@ export interface QueuePartitionDescription {
   readonly delayed: number;
 }
 
+/** The sums of all partitions. Each is null if an outage or a missing right hides a part of it. */
+export interface QueueJobs {
+  readonly waiting: number | null;
+  readonly active: number | null;
+  readonly delayed: number | null;
+}
+
 export interface QueueDescription {
   readonly groupId: string;
   readonly paused: boolean;
-  readonly workers: number;
-  /** The partitions that the group has read. */
+  /** Null if unknown. `problems` gives the cause of each unknown figure. */
+  readonly workers: number | null;
+  readonly jobs: QueueJobs;
+  /** The partitions that the group has read and the caller may describe. None while the coordinator is down. */
   readonly partitions: readonly QueuePartitionDescription[];
   /** Null only from a broker of release 0.6.0 or earlier, for a queue that names none. */
   readonly deadLetterTopic: string | null;
-  /** Letters that were neither sent back nor discarded. It includes those of other groups that share the topic. */
-  readonly dead: number;
+  /** The queue's letters that were neither sent back nor discarded. Null if unknown. */
+  readonly dead: number | null;
+  /** False if only the oldest letters of a named topic were counted. The next call counts further. */
+  readonly deadComplete: boolean;
+  /** Pass it as `before`, to send back or discard only the letters that `dead` counts. */
+  readonly deadBefore: string | null;
   /** The newest of those letters, newest first. */
   readonly lastErrors: readonly QueueDeadLetter[];
   /** Unfinished jobs that retention, compaction or DeleteRecords has removed. Null if unknown. */
@@ -66,22 +79,38 @@ export interface QueueDescription {
   readonly problems: readonly QueueProblem[];
 }
 
+export interface PauseResult {
+  /** "nothing" if the queue was in that state before. */
+  readonly outcome: "done" | "nothing";
+}
+
 export interface RedriveOptions {
   /** Default: every letter that exists when the call begins. */
   readonly letters?: readonly DeadLetterId[] | undefined;
+  /** The `deadBefore` of a description. Later letters are left out. */
+  readonly before?: string | undefined;
 }
 
 export interface RedriveResult {
+  /** A call that is refused as a whole rejects. */
+  readonly outcome: "done" | "nothing" | "partly";
   readonly sent: number;
   /** Letters that do not hold their job, which its topic no longer has either. */
   readonly skipped: number;
+  /** Why letters were not sent. */
+  readonly problems: readonly string[];
 }
 
 export interface DiscardOptions {
   /** The letters to give up, or every letter that exists when the call begins. */
   readonly letters: readonly DeadLetterId[] | "all";
+  /** The `deadBefore` of a description. Later letters are left out. */
+  readonly before?: string | undefined;
 }
 
 export interface DiscardResult {
+  readonly outcome: "done" | "nothing" | "partly";
   readonly discarded: number;
+  /** Why letters were not discarded. */
+  readonly problems: readonly string[];
 }

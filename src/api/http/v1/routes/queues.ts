@@ -1,15 +1,17 @@
 /** The routes that operate share groups as job queues. */
-import type { Admin, GroupListing } from "../../../../client/index.ts";
+import type { GroupListing } from "../../../../client/index.ts";
 import { jobOf, letterOf, type QueueClients } from "../../../../client/queue/admin/letters.ts";
 import {
   countDead,
+  countJobs,
   describeQueue,
   listDeadLetters,
   setPaused,
 } from "../../../../client/queue/admin/operations.ts";
+import { OwnLetters } from "../../../../client/queue/admin/own-letters.ts";
 import { discard, redrive } from "../../../../client/queue/admin/redrive.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
-import type { CallerApi } from "../../../../server/access/caller-api.ts";
+import type { Gateway } from "../../../services/gateway/gateway.ts";
 import { shownJob } from "../../../services/inspect/dead-job.ts";
 import { IdQuery } from "../contract.ts";
 import { matches, pageOf } from "../paging.ts";
@@ -17,6 +19,7 @@ import {
   DeadLetterPage,
   DeadLettersQuery,
   Discarded,
+  Paused,
   Queue,
   QueuePage,
   QueuesQuery,
@@ -30,6 +33,15 @@ const PATIENCE_MS = 5_000;
 const SHOWN_BYTES = 16 * 1024;
 const SUMMARIES_COUNT = 25;
 
+/** The console asks every few seconds, so each broker remembers whose letters it has read. */
+const ownLetters = new WeakMap<Gateway, OwnLetters>();
+
+function ownLettersOf({ gateway }: Call<never>): OwnLetters {
+  const own = ownLetters.get(gateway) ?? new OwnLetters();
+  ownLetters.set(gateway, own);
+  return own;
+}
+
 export const QUEUE_ROUTES: readonly Route[] = [
   route({
     method: "GET",
@@ -39,9 +51,10 @@ export const QUEUE_ROUTES: readonly Route[] = [
     summary: "List queues by id, with their unfinished jobs, dead letters and problems",
     query: QueuesQuery,
     response: QueuePage,
-    handle: ({ exchange, gateway, query }) =>
-      gateway.withAdmin(exchange.caller, async (admin) => {
-        const { groups, missing } = await admin.listReachableGroups({ patienceMs: 1_500 });
+    handle: (call) =>
+      withClients(call, async (clients) => {
+        const { exchange, query } = call;
+        const { groups, missing } = await clients.admin.listReachableGroups({ patienceMs: 1_500 });
         const found = groups.filter(
           ({ groupId, type }) => type === "share" && matches(groupId, query.search),
         );
@@ -51,7 +64,9 @@ export const QUEUE_ROUTES: readonly Route[] = [
           exchange.signal.throwIfAborted();
           const some = shown.slice(at, at + SUMMARIES_COUNT);
           queues.push(
-            ...(await Promise.all(some.map((group) => summaryOf(admin, group, exchange.broker)))),
+            ...(await Promise.all(
+              some.map((group) => summaryOf(clients, group, ownLettersOf(call))),
+            )),
           );
         }
         return { queues, complete: missing.length === 0, ...page };
@@ -66,7 +81,9 @@ export const QUEUE_ROUTES: readonly Route[] = [
     query: IdQuery,
     response: Queue,
     handle: (call) =>
-      withClients(call, (clients) => describeQueue(clients, call.query.id ?? call.params.group)),
+      withClients(call, (clients) =>
+        describeQueue(clients, call.query.id ?? call.params.group, ownLettersOf(call)),
+      ),
   }),
   route({
     method: "GET",
@@ -98,8 +115,7 @@ export const QUEUE_ROUTES: readonly Route[] = [
     response: Redriven,
     handle: (call) => {
       const { body, params, query } = call;
-      const letters = body.letters === "all" ? undefined : body.letters;
-      return withClients(call, (clients) => redrive(clients, query.id ?? params.group, letters));
+      return withClients(call, (clients) => redrive(clients, query.id ?? params.group, body));
     },
   }),
   route({
@@ -113,30 +129,41 @@ export const QUEUE_ROUTES: readonly Route[] = [
     response: Discarded,
     handle: (call) => {
       const { body, params, query } = call;
-      const letters = body.letters === "all" ? undefined : body.letters;
-      return withClients(call, (clients) => discard(clients, query.id ?? params.group, letters));
+      return withClients(call, (clients) =>
+        discard(clients, query.id ?? params.group, body, ownLettersOf(call)),
+      );
     },
   }),
 ];
 
 /** An outage or a missing right makes a figure unknown, and does not hide the list. */
-async function summaryOf(admin: Admin, { groupId, membersCount }: GroupListing, broker: CallerApi) {
+async function summaryOf(
+  clients: QueueClients,
+  { groupId, membersCount }: GroupListing,
+  own: OwnLetters,
+) {
   const call = { timeoutMs: PATIENCE_MS };
   const unknown = (thrown: unknown): null => {
     if (thrown instanceof OttlaError) return null;
     throw thrown;
   };
-  const [diagnosis, dead] = await Promise.all([
-    admin.diagnoseShareGroup(groupId, call).catch(unknown),
-    broker.allows("describe-configs", "group", groupId)
-      ? countDead(admin, groupId, call).catch(unknown)
-      : null,
+  const [diagnosis, letters] = await Promise.all([
+    clients.admin.diagnoseShareGroup(groupId, call).catch(unknown),
+    countDead(clients, groupId, own, call).catch(unknown),
   ]);
-  const { partitions = [], problems = null } = diagnosis ?? {};
-  const lags = partitions.filter(({ startOffset }) => startOffset >= 0).map((one) => one.lag);
-  const lag = lags.length === 0 || lags.includes(-1) ? null : lags.reduce((sum, one) => sum + one);
-  const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  return { groupId, workers: diagnosis?.workers ?? membersCount, topics, lag, dead, problems };
+  const counts = diagnosis && countJobs(diagnosis);
+  const { active = null, delayed = null, waiting = null } = counts?.jobs ?? {};
+  const isUnknown =
+    !counts?.partitions.length || waiting === null || active === null || delayed === null;
+  return {
+    groupId,
+    workers: diagnosis && (diagnosis.workers ?? membersCount),
+    topics: [...new Set(diagnosis?.partitions.map(({ topic }) => topic))],
+    lag: isUnknown ? null : waiting + active + delayed,
+    dead: letters?.count ?? null,
+    deadComplete: letters?.complete ?? false,
+    problems: diagnosis?.problems ?? null,
+  };
 }
 
 function pauseRoute(action: "pause" | "resume", summary: string): Route {
@@ -147,9 +174,10 @@ function pauseRoute(action: "pause" | "resume", summary: string): Route {
     name: `${action}Queue`,
     summary,
     query: IdQuery,
-    handle: ({ exchange, gateway, params, query }) =>
-      gateway.withAdmin(exchange.caller, (admin) =>
-        setPaused(admin, query.id ?? params.group, action === "pause"),
+    response: Paused,
+    handle: (call) =>
+      withClients(call, (clients) =>
+        setPaused(clients, call.query.id ?? call.params.group, action === "pause"),
       ),
   });
 }
@@ -162,6 +190,10 @@ function withClients<Result>(
   return gateway.withAdmin(exchange.caller, (admin) =>
     work({
       admin,
+      timers: gateway.ports.timers,
+      random: gateway.ports.random,
+      signal: exchange.signal,
+      allows: (...right) => exchange.broker.allows(...right),
       read: (range) => readPage(call, range, "read_uncommitted"),
       send: (topic, job, compression) =>
         gateway.withProducer(

@@ -594,10 +594,10 @@ describe("jobs", () => {
       .getByRole("checkbox")
       .check();
     await expectAccessible();
-    await link("Send selected back").click();
+    await page.getByRole("button", { name: "Send selected back" }).click();
     await submit("Send back");
     await expect.poll(counts).toEqual(["1", "0", "1", "2"]);
-    await link("Send all back").click();
+    await page.getByRole("button", { name: "Send all back" }).click();
     await submit("Send back");
     await shows("Sent 2 dead letters back.");
     expect(again).toEqual([]);
@@ -616,7 +616,7 @@ describe("jobs", () => {
       .poll(() => errors.locator("bdi.mono").allTextContents())
       .toEqual([MARKUP, "job 0"]);
     await errors.getByRole("row").filter({ hasText: "job 0" }).getByRole("checkbox").check();
-    await link("Discard selected").click();
+    await page.getByRole("button", { name: "Discard selected" }).click();
     await submit("Discard");
     await shows("Discarded 1 dead letter.");
     await expect.poll(counts).toEqual(["0", "0", "1", "20"]);

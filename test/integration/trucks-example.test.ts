@@ -284,7 +284,7 @@ test("the results equal a plain computation after kills, and after a redrive", a
   }
   const server = ["--bootstrap-server", cluster.bootstrapServers.join()];
   const redrive = () => ottla(["streams", "redrive", "trucks", "--reason", "unmatched", ...server]);
-  expect(await redrive()).toMatchObject({ code: 0, stdout: "2 kept records sent back\n" });
+  expect(await redrive()).toMatchObject({ code: 0, stdout: "Sent 2 kept records back.\n" });
   await kill(second);
   start(second);
   expect((await redrive()).stdout).not.toMatch(/[1-9]/);

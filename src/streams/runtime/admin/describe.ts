@@ -100,9 +100,16 @@ class Look {
     const mayWait = [...reports.values()].some((each) =>
       each?.outlines.some(({ stores }) => stores.length > 0),
     );
-    const lags = await this.#lags(inputs, offsets, topics);
+    const { blocked, lags } = await this.#lags(inputs, offsets, topics);
     const waits = mayWait ? await this.#waits() : new Map();
-    const facts = { offsets, lags, waits, isRebalancing, nowMs: this.#operator.clock.wallMs() };
+    const facts = {
+      offsets,
+      lags,
+      blocked,
+      waits,
+      isRebalancing,
+      nowMs: this.#operator.clock.wallMs(),
+    };
     const tasks = places.map((place) => describeTask(place, facts));
     const instances = members.map((member) => {
       const instanceId = instanceIdOf(member);
@@ -162,7 +169,7 @@ class Look {
     inputs: readonly TopicPartition[],
     offsets: TaskFacts["offsets"],
     topics: ReadonlyMap<string, TopicDescription>,
-  ): Promise<Map<string, number>> {
+  ): Promise<Pick<TaskFacts, "lags" | "blocked">> {
     const { admin, allows, clock } = this.#operator;
     const logs = await logOffsets(admin, inputs, metadataIn(topics));
     const positions = inputs.flatMap((input) => {
@@ -178,16 +185,16 @@ class Look {
     const unread = await findUnread(admin, behind, timeoutMs, (topic) =>
       allows("read", "topic", topic),
     );
-    const blocked: { readonly id: string | null; readonly name: string }[] = [];
+    const blocked: { readonly id: string | null; readonly input: TopicPartition }[] = [];
     for (const [at, input] of behind.entries()) {
       const { blockedBy, nextOffset = input.offset } = unread[at] ?? {};
       lags.set(keyOf(input), Math.max(0, input.end - nextOffset));
       if (blockedBy?.startedAtMs && clock.wallMs() - blockedBy.startedAtMs > LONG_TRANSACTION_MS)
-        blocked.push({ id: blockedBy.transactionalId, name: nameOf(input) });
+        blocked.push({ id: blockedBy.transactionalId, input });
     }
     for (const [id, all] of [...Map.groupBy(blocked, (each) => each.id)].slice(0, NAMED_COUNT))
       this.problems.push(
-        `The open transaction of ${id} blocks ${named(all.map(({ name }) => name))}.`,
+        `The open transaction of ${id} blocks ${named(all.map(({ input }) => nameOf(input)))}.`,
       );
     const unknown = inputs.filter((input) => !logs.has(keyOf(input)));
     const hidden = [...new Set(unknown.map(({ topic }) => topic))].filter(
@@ -200,7 +207,7 @@ class Look {
       );
     if (silent.length > 0)
       this.problems.push(`The lag of ${named(silent)} is unknown, because no leader answered.`);
-    return lags;
+    return { lags, blocked: new Set(blocked.map(({ input }) => keyOf(input))) };
   }
 
   async #unless<Value>(unknown: string, read: () => Promise<Value>): Promise<Value | null> {

@@ -32,7 +32,7 @@ export interface TaskDescription {
   readonly partition: number;
   /** Null if no instance is known to have the task. */
   readonly instanceId: string | null;
-  /** "behind": it has lag, reports no wait, and has not committed for 30 s. */
+  /** "behind": it has lag, reports no wait, and has not committed for 30 s or is blocked by a transaction. */
   readonly state: "running" | "restoring" | "waiting" | "behind" | "stopped" | "unknown";
   readonly inputs: readonly {
     readonly topic: string;

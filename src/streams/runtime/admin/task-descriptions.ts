@@ -28,9 +28,11 @@ export interface GroupFacts {
 }
 
 export interface TaskFacts {
-  /** These two are by `keyOf`. */
+  /** These three are by `keyOf`. */
   readonly offsets: ReadonlyMap<string, GroupOffset>;
   readonly lags: ReadonlyMap<string, number>;
+  /** The inputs whose next record is behind a transaction that has been open for long. */
+  readonly blocked: ReadonlySet<string>;
   /** Null if unknown. */
   readonly waits: ReadonlyMap<string, WaitRow | undefined> | null;
   readonly isRebalancing: boolean;
@@ -92,6 +94,8 @@ export function describeTask(
     if (owner === undefined) return facts.isRebalancing ? "unknown" : "stopped";
     if (wait !== undefined) return wait.waitingFor === null ? "restoring" : "waiting";
     if (facts.waits === null || inputs.some(({ lag }) => lag === null)) return "unknown";
+    // Such a task still commits whenever event time passes.
+    if (sources.some((topic) => facts.blocked.has(keyOf({ topic, partition })))) return "behind";
     const hasLag = inputs.some(({ lag }) => lag !== 0);
     return hasLag && facts.nowMs - committedMs > BEHIND_MS ? "behind" : "running";
   };

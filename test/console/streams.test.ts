@@ -95,7 +95,7 @@ async function look(name: string): Promise<void> {
 
 it("tells a user with few rights what is unknown, and why", async () => {
   await logIn("viewer", "streams");
-  await page.getByRole("row", { name: "app 1 Unknown" }).waitFor();
+  await page.getByRole("row", { name: /^app 1 unknown/ }).waitFor();
   await look("list");
   await click("link", "app");
   await shows("The lag and event time of in are unknown");
@@ -130,12 +130,15 @@ it("keeps a refusal and a partial result on screen, and acts only on what it sho
   await logIn("operator", "streams/app?tab=kept");
   await shows("<img src=x");
   await look("kept");
+  await page.getByLabel("Select 3", { exact: true }).check();
   await click("button", "Newer records");
-  await page.getByLabel("Select 24").waitFor();
+  await page.getByLabel("Select 24").check();
+  await shows("25 kept records, 2 selected");
+  await click("button", "Clear");
   await click("button", "unmatched: 2");
   await click("button", "Send all back");
   await click("button", "Send back");
-  expect(await alertText()).toMatch(/Sent 0 kept records back.*lacks the right to write/);
+  expect(await alertText()).toMatch(/No kept record was sent back.*lacks the right to write/);
   await admin.createAcls([aclOf("operator", "write topic in")]);
   await click("button", "Send back");
   await shows("Sent 1 kept record back.");

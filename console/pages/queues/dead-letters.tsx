@@ -2,6 +2,9 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { changeResult } from "../../../src/client/queue/admin/results.ts";
+import { isDefaultLetterTopic } from "../../../src/core/model/dead-letters.ts";
+import { causeIn } from "../../../src/core/share-partition/reasons.ts";
 import { idPath, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type {
@@ -11,15 +14,17 @@ import type {
   Redriven,
   RedriveRequest,
 } from "../../lib/contract.ts";
-import { count, dateTime, number, printable, size, UNKNOWN } from "../../lib/format.ts";
+import { count, dateTime, NONE, number, printable, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { hrefWith, param, topicHref } from "../../lib/router.ts";
+import type { Result } from "../../lib/results.ts";
+import { needs, useRights } from "../../lib/rights.ts";
+import { topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox } from "../../ui/fields.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { CursorPager } from "../../ui/paging.tsx";
-import { Loaded } from "../../ui/states.tsx";
+import { Empty, Loaded, Loading } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
 import { recordKey, recordValue } from "../records/payload.ts";
 import { Preview } from "../records/record-table.tsx";
@@ -32,38 +37,110 @@ const nameOf = ({ partition, offset }: Letter): string => `${partition}:${offset
 /** Beside a named topic, the letters of the default topic have this partition number. */
 const DEFAULT_TOPIC_PARTITION = 10_000;
 
+/** It is fixed when the dialog opens, so that the action applies to the letters that the dialog counts. */
+interface Choice {
+  readonly action: "redrive" | "discard";
+  readonly amount: number;
+  /** Undefined for all that `before` stands for. */
+  readonly letters?: readonly Letter[];
+  readonly before: string | undefined;
+}
+
+export const deadCount = ({ dead, deadComplete }: Pick<Queue, "dead" | "deadComplete">): string =>
+  number(dead) + (deadComplete ? "" : "+");
+
 export function DeadLetters({ queue }: { queue: Queue }): VNode {
-  const { dead, deadLetterTopic: topic, groupId } = queue;
-  const [checked, setChecked] = useState<readonly string[]>([]);
+  const { deadLetterTopic: topic, groupId } = queue;
+  const [choice, setChoice] = useState<Choice>();
+  /** From all pages. */
+  const [selected, setSelected] = useState<readonly Letter[]>([]);
+  const { isKnown, may } = useRights("topic", topic ?? groupId);
+  const close = (): void => setChoice(undefined);
+  const finish = (): void => {
+    setSelected([]);
+    close();
+  };
+  const isHidden = topic !== null && !may("read") && queue.dead !== 0;
+  return (
+    <>
+      {isHidden ? (
+        <Card title="Dead letters">
+          {isKnown ? (
+            <Empty icon="access" tone="neutral" title="You may not list, send back or discard them">
+              {isDefaultLetterTopic(topic)
+                ? `It needs Read on group ${printable(groupId)} and on the topics of its jobs. An administrator can add an ACL.`
+                : needs("read", "topic", topic)}
+            </Empty>
+          ) : (
+            <Loading />
+          )}
+        </Card>
+      ) : (
+        <List queue={queue} selected={selected} onSelect={setSelected} onChoice={setChoice} />
+      )}
+      {choice && <Change groupId={groupId} choice={choice} onClose={close} onDone={finish} />}
+    </>
+  );
+}
+
+/** Why the user cannot discard letters, and why not send them back. With several topics, the brokers decide. */
+function useObstacles({
+  groupId,
+  partitions,
+}: Queue): Record<Choice["action"], string | undefined> {
+  const marksGroup = `${groupId}.redrive`;
+  const [topic, other] = new Set(partitions.map((each) => each.topic));
+  const onMarks = useRights("group", marksGroup);
+  const onTopic = useRights("topic", topic ?? groupId);
+  const discard =
+    onMarks.isKnown && !onMarks.may("read") ? needs("read", "group", marksGroup) : undefined;
+  const lacksWrite =
+    topic !== undefined && other === undefined && onTopic.isKnown && !onTopic.may("write");
+  return { discard, redrive: discard ?? (lacksWrite ? needs("write", "topic", topic) : undefined) };
+}
+
+function List(props: {
+  queue: Queue;
+  selected: readonly Letter[];
+  onSelect: (selected: readonly Letter[]) => void;
+  onChoice: (choice: Choice) => void;
+}): VNode {
+  const { queue, selected, onSelect, onChoice } = props;
+  const { dead, deadBefore, deadComplete, deadLetterTopic: topic, groupId } = queue;
   /** One for each page after the first, up to the one that is shown. */
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const resource = useApi<DeadLetterPage>(idPath("queues", groupId, "/dead-letters"), {
     cursor: cursors.at(-1),
   });
+  const obstacles = useObstacles(queue);
   const { cursor: next = null, letters = [] } = resource.value ?? {};
-  const selected = letters.map(nameOf).filter((name) => checked.includes(name));
-  const choose = (name: string, on: boolean): void =>
-    setChecked(on ? [...selected, name] : selected.filter((each) => each !== name));
+  const names = new Set(selected.map(nameOf));
+  const choose = (letter: Letter, on: boolean): void =>
+    onSelect(
+      on ? [...selected, letter] : selected.filter((each) => nameOf(each) !== nameOf(letter)),
+    );
+  const isSelection = selected.length > 0;
+  const chosen = isSelection
+    ? { amount: selected.length, letters: selected, before: undefined }
+    : { amount: dead ?? 0, before: deadBefore ?? undefined };
+  const which = isSelection ? "selected" : deadComplete || dead === null ? "all" : "oldest";
+  const button = (action: Choice["action"], label: string): VNode => {
+    const uncounted = dead === null && !isSelection ? "The letters cannot be counted." : undefined;
+    return (
+      <Button
+        compact
+        label={label}
+        disabled={chosen.amount === 0}
+        unavailable={uncounted ?? (chosen.amount === 0 ? undefined : obstacles[action])}
+        onClick={() => onChoice({ ...chosen, action })}
+      />
+    );
+  };
   const actions = (
     <>
-      <Button
-        compact
-        label="Discard selected"
-        disabled={selected.length === 0}
-        href={hrefWith({ dialog: "discard", item: selected.join() })}
-      />
-      <Button
-        compact
-        label="Send selected back"
-        disabled={selected.length === 0}
-        href={hrefWith({ dialog: "redrive", item: selected.join() })}
-      />
-      <Button
-        compact
-        label="Send all back"
-        disabled={dead === 0}
-        href={hrefWith({ dialog: "redrive", item: null })}
-      />
+      {isSelection && <Button compact kind="quiet" label="Clear" onClick={() => onSelect([])} />}
+      {button("discard", `Discard ${which}`)}
+      {button("redrive", `Send ${which} back`)}
     </>
   );
   return (
@@ -83,8 +160,8 @@ export function DeadLetters({ queue }: { queue: Queue }): VNode {
                     <Checkbox
                       bare
                       label={`Select ${nameOf(letter)}`}
-                      value={selected.includes(nameOf(letter))}
-                      onChange={(on) => choose(nameOf(letter), on)}
+                      value={names.has(nameOf(letter))}
+                      onChange={(on) => choose(letter, on)}
                     />
                   ),
                 },
@@ -119,8 +196,9 @@ export function DeadLetters({ queue }: { queue: Queue }): VNode {
                 },
                 {
                   title: "Error",
+                  wrap: true,
                   cell: ({ reason }) => (
-                    <span title={printable(reason)}>{printable(reason) || UNKNOWN}</span>
+                    <span title={printable(reason)}>{printable(causeIn(reason)) || NONE}</span>
                   ),
                 },
                 { title: "Topic", wideOnly: true, cell: (letter) => printable(letter.topic) },
@@ -143,8 +221,11 @@ export function DeadLetters({ queue }: { queue: Queue }): VNode {
       </Loaded>
       <div class="card-footer">
         <span>
-          {count(dead, "dead letter")}
+          {dead === null
+            ? "An unknown number of letters"
+            : `${deadComplete ? "" : "At least "}${count(dead, "dead letter")}`}
           {topic !== null && <> in {dead === 0 ? topic : <a href={topicHref(topic)}>{topic}</a>}</>}
+          {isSelection && `, ${number(selected.length)} selected`}
         </span>
         <CursorPager
           cursors={cursors}
@@ -153,60 +234,47 @@ export function DeadLetters({ queue }: { queue: Queue }): VNode {
           labels={["Newer letters", "Older letters"]}
         />
       </div>
-      {param("dialog") === "redrive" && <Redrive queue={queue} names={param("item")?.split(",")} />}
-      {param("dialog") === "discard" && (
-        <Discard queue={queue} names={param("item")?.split(",") ?? []} />
-      )}
     </Card>
   );
 }
 
-function idOf(name: string): { partition: number; offset: number } {
-  const [, partition, offset] = /^(\d+):(\d+)$/.exec(name) ?? [];
-  return { partition: Number(partition), offset: Number(offset) };
-}
-
-function Discard({ queue: { groupId }, names }: { queue: Queue; names: readonly string[] }): VNode {
-  async function run(): Promise<string> {
-    const request: RedriveRequest = { letters: names.map(idOf) };
-    const target = idPath("queues", groupId, "/discard");
-    const { discarded } = await send<Discarded>("POST", target, request);
-    return `Discarded ${count(discarded, "dead letter")}.`;
+function Change(props: {
+  groupId: string;
+  choice: Choice;
+  onClose: () => void;
+  onDone: () => void;
+}): VNode {
+  const { groupId, onClose, onDone } = props;
+  const { action, amount, before, letters } = props.choice;
+  const isRedrive = action === "redrive";
+  const what = count(amount, "dead letter");
+  async function run(): Promise<Result> {
+    const ids = letters?.map(({ offset, partition }) => ({ partition, offset }));
+    const request: RedriveRequest = { letters: ids ?? "all", before };
+    const target = idPath("queues", groupId, `/${action}`);
+    const change = await send<Redriven | Discarded>("POST", target, request);
+    const changed = "sent" in change ? change.sent : change.discarded;
+    return changeResult(action, "dead letter", changed, change);
   }
   return (
     <ActionDialog
-      title={`Discard ${count(names.length, "dead letter")}`}
-      action="Discard"
-      command={ottla("queue discard", [groupId], { letter: names })}
+      title={isRedrive ? `Send ${what} back` : `Discard ${what}`}
+      action={isRedrive ? "Send back" : "Discard"}
+      danger={!isRedrive}
+      command={ottla(`queue ${action}`, [groupId], {
+        all: letters === undefined,
+        letter: letters?.map(nameOf),
+        before,
+      })}
       run={run}
+      onClose={onClose}
+      onDone={onDone}
     >
       <p>
-        These jobs will not run. Their letters leave this list, and retention then removes them.
-      </p>
-    </ActionDialog>
-  );
-}
-
-/** Without `names`, it sends all letters. */
-function Redrive({ queue, names }: { queue: Queue; names: readonly string[] | undefined }): VNode {
-  const { dead, groupId } = queue;
-  async function run(): Promise<string> {
-    const request: RedriveRequest = { letters: names?.map(idOf) ?? "all" };
-    const target = idPath("queues", groupId, "/redrive");
-    const { sent, skipped } = await send<Redriven>("POST", target, request);
-    const rest = skipped === 0 ? "" : ` Skipped ${number(skipped)} whose jobs no longer exist.`;
-    return `Sent ${count(sent, "dead letter")} back.${rest}`;
-  }
-  return (
-    <ActionDialog
-      title={`Send ${count(names?.length ?? dead, "dead letter")} back`}
-      action="Send back"
-      command={ottla("queue redrive", [groupId], { all: names === undefined, letter: names })}
-      run={run}
-    >
-      <p>
-        Each job is written to its topic again as a new record, and its attempts start at one. Other
-        groups that read the topic also get that record.
+        {isRedrive
+          ? "Each job is written to its topic again as a new record, and its attempts start at one. Other groups that read the topic also get that record."
+          : "These jobs will not run. Their letters leave this list, and retention then removes them."}
+        {letters === undefined && " Letters that arrive after this count stay."}
       </p>
     </ActionDialog>
   );

@@ -1,12 +1,14 @@
 /** One queue: its jobs by state, and pausing it. */
 
 import type { VNode } from "preact";
+import { pauseResult } from "../../../src/client/queue/admin/results.ts";
 import { idPath, isNotFound, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { Queue } from "../../lib/contract.ts";
+import type { Paused, Queue } from "../../lib/contract.ts";
 import { count, number, shownId } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { useRights } from "../../lib/rights.ts";
+import type { Result } from "../../lib/results.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { groupHref, href, hrefWith, param, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
@@ -14,19 +16,22 @@ import { ActionDialog } from "../../ui/dialog.tsx";
 import { Card, Page, Stats } from "../../ui/layout.tsx";
 import { Needs } from "../../ui/needs.tsx";
 import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
+import { Outdated, Unknown } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
-import { DeadLetters } from "./dead-letters.tsx";
+import { DeadLetters, deadCount } from "./dead-letters.tsx";
 import { Problems, QueueState } from "./problems.tsx";
 
 type Partition = Queue["partitions"][number];
 
 const BACK = { label: "Queues", href: href(["queues"]) };
 
-/** A count is null if the partition's leader did not answer. */
+const UNREAD = <Unknown why="The notice on this page has the cause" />;
+const figure = (value: number | null) => (value === null ? UNREAD : number(value));
+
 const JOB_STATES: readonly {
   readonly label: string;
   readonly hint: string;
-  readonly of: (partition: Partition) => number | null;
+  readonly of: (jobs: Queue["jobs"]) => number | null;
 }[] = [
   { label: "Waiting", hint: "Jobs that wait for a worker", of: ({ waiting }) => waiting },
   { label: "Active", hint: "Jobs that a worker holds", of: ({ active }) => active },
@@ -58,13 +63,9 @@ const COLUMNS: readonly Column<Partition>[] = [
     title: label,
     sort: of,
     number: true,
-    cell: (row: Partition) => number(of(row)),
+    cell: (row: Partition) => figure(of(row)),
   })),
 ];
-
-function sum(counts: readonly (number | null)[]): number | null {
-  return counts.includes(null) ? null : counts.reduce<number>((all, each) => all + (each ?? 0), 0);
-}
 
 export function QueueView({ id }: { id: string }): VNode {
   if (useRights("group", id).may("describe-configs")) return <DescribedQueue id={id} />;
@@ -79,6 +80,9 @@ function DescribedQueue({ id }: { id: string }): VNode {
   const resource = useApi<Queue>(idPath("queues", id), {}, 2000);
   const queue = resource.value;
   const dialog = param("dialog");
+  const { isKnown, may } = useRights("group", id);
+  const unavailable =
+    isKnown && !may("alter-configs") ? needs("alter-configs", "group", id) : undefined;
   if (isNotFound(resource.error)) {
     return (
       <NotFound title="Queue not found" back={BACK}>
@@ -90,11 +94,17 @@ function DescribedQueue({ id }: { id: string }): VNode {
     <Page
       title={shownId(id)}
       back={BACK}
-      badges={queue && <QueueState queue={queue} />}
+      badges={
+        queue && (
+          <Outdated value={resource.error !== undefined}>
+            <QueueState queue={queue} />
+          </Outdated>
+        )
+      }
       summary={
         queue && (
           <>
-            {count(queue.workers, "worker")}
+            {queue.workers === null ? "The workers are unknown" : count(queue.workers, "worker")}
             <span class="related">
               <a href={groupHref(id)}>Members and offsets</a>
             </span>
@@ -104,9 +114,20 @@ function DescribedQueue({ id }: { id: string }): VNode {
       actions={
         queue &&
         (queue.paused ? (
-          <Button icon="play" kind="primary" label="Resume" href={hrefWith({ dialog: "resume" })} />
+          <Button
+            icon="play"
+            kind="primary"
+            label="Resume"
+            unavailable={unavailable}
+            href={hrefWith({ dialog: "resume" })}
+          />
         ) : (
-          <Button icon="pause" label="Pause" href={hrefWith({ dialog: "pause" })} />
+          <Button
+            icon="pause"
+            label="Pause"
+            unavailable={unavailable}
+            href={hrefWith({ dialog: "pause" })}
+          />
         ))
       }
     >
@@ -119,13 +140,13 @@ function DescribedQueue({ id }: { id: string }): VNode {
                 ...JOB_STATES.map(({ label, hint, of }) => ({
                   label,
                   hint,
-                  value: number(sum(value.partitions.map(of))),
+                  value: figure(of(value.jobs)),
                 })),
                 {
                   label: "Dead",
                   hint: "Dead letters that were neither sent back nor discarded",
-                  value: number(value.dead),
-                  tone: value.dead > 0 ? "bad" : undefined,
+                  value: value.dead === null ? UNREAD : deadCount(value),
+                  tone: value.dead ? "bad" : undefined,
                 },
                 ...(value.lost ? [{ ...LOST, value: number(value.lost) }] : []),
               ]}
@@ -141,12 +162,19 @@ function DescribedQueue({ id }: { id: string }): VNode {
   );
 }
 
-function Partitions({ queue: { partitions } }: { queue: Queue }): VNode {
+function Partitions({ queue: { jobs, partitions } }: { queue: Queue }): VNode {
+  const isUnknown = jobs.waiting === null;
   return (
     <Card title="Partitions">
       {partitions.length === 0 ? (
-        <Empty icon="records" tone="neutral" title="No partitions">
-          A partition appears when a worker first fetches from it.
+        <Empty
+          icon="records"
+          tone="neutral"
+          title={isUnknown ? "The partitions are unknown" : "No partitions"}
+        >
+          {isUnknown
+            ? "The notice above has the cause."
+            : "A partition appears when a worker first fetches from it."}
         </Empty>
       ) : (
         <Table
@@ -162,9 +190,9 @@ function Partitions({ queue: { partitions } }: { queue: Queue }): VNode {
 
 function PauseDialog({ id, action }: { id: string; action: "pause" | "resume" }): VNode {
   const verb = action === "pause" ? "Pause" : "Resume";
-  async function run(): Promise<string> {
-    await send("POST", idPath("queues", id, `/${action}`));
-    return `${verb}d ${shownId(id)}.`;
+  async function run(): Promise<Result> {
+    const { outcome } = await send<Paused>("POST", idPath("queues", id, `/${action}`));
+    return pauseResult(action, shownId(id), outcome);
   }
   return (
     <ActionDialog

@@ -1,6 +1,7 @@
 /** The list of job queues, which are the share groups. */
 
 import type { VNode } from "preact";
+import { queueState } from "../../../src/core/queue/queue-state.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { QueuePage } from "../../lib/contract.ts";
 import { number, shownId } from "../../lib/format.ts";
@@ -11,10 +12,14 @@ import { Command } from "../../ui/code.tsx";
 import { Card, Page } from "../../ui/layout.tsx";
 import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
+import { Unknown } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { MissingGroups } from "../groups/group-table.tsx";
-import { QueueState, stateOf } from "./problems.tsx";
+import { deadCount } from "./dead-letters.tsx";
+import { QueueState } from "./problems.tsx";
 import { QueueView } from "./queue.tsx";
+
+const UNREAD = <Unknown why="The queue's page has the cause" />;
 
 const COLUMNS: readonly Column<QueuePage["queues"][number]>[] = [
   {
@@ -30,7 +35,7 @@ const COLUMNS: readonly Column<QueuePage["queues"][number]>[] = [
   {
     title: "State",
     whole: true,
-    sort: (row) => stateOf(row)[0],
+    sort: (row) => queueState(row),
     cell: (row) => (
       <span title={row.problems?.[0]?.message}>
         <QueueState queue={row} />
@@ -48,21 +53,21 @@ const COLUMNS: readonly Column<QueuePage["queues"][number]>[] = [
     sort: (row) => row.workers,
     wideOnly: true,
     number: true,
-    cell: ({ workers }) => number(workers),
+    cell: ({ workers }) => (workers === null ? UNREAD : number(workers)),
   },
   {
     title: "Unfinished jobs",
     narrowTitle: "Jobs",
     sort: (row) => row.lag,
     number: true,
-    cell: ({ lag }) => number(lag),
+    cell: ({ lag }) => (lag === null ? UNREAD : number(lag)),
   },
   {
     title: "Dead letters",
     narrowTitle: "Dead",
     sort: (row) => row.dead,
     number: true,
-    cell: ({ dead }) => number(dead),
+    cell: (row) => (row.dead === null ? UNREAD : deadCount(row)),
   },
 ];
 
@@ -83,6 +88,8 @@ function QueueList(): VNode {
         </div>
         <Loaded resource={resource}>
           {(page) => {
+            if (page.total === 0 && !page.complete)
+              return <Empty icon="queues" tone="neutral" title="The queues are unknown" />;
             if (page.total === 0 && search !== undefined) return <NoMatch noun="queue" />;
             if (page.total === 0) {
               return (

@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { isNotFound } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Application } from "../../lib/contract.ts";
-import { dateTime, number, printable, UNKNOWN } from "../../lib/format.ts";
+import { dateTime, NONE, number, printable, UNKNOWN } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { groupHref, href, hrefWith, param, topicHref } from "../../lib/router.ts";
 import { Command } from "../../ui/code.tsx";
@@ -66,7 +66,8 @@ const INPUT_COLUMNS: readonly Column<Input>[] = [
     whole: true,
     wideOnly: true,
     sort: (row) => row.eventTimeMs,
-    cell: ({ eventTimeMs }) => (eventTimeMs === null ? UNKNOWN : time(eventTimeMs)),
+    cell: ({ eventTimeMs, lag }) =>
+      eventTimeMs !== null ? time(eventTimeMs) : lag === null ? UNKNOWN : NONE,
   },
   {
     title: "Waits for",
@@ -81,7 +82,8 @@ const INPUT_COLUMNS: readonly Column<Input>[] = [
     whole: true,
     wideOnly: true,
     sort: (row) => row.task.instanceId,
-    cell: ({ task: { instanceId } }) => (instanceId === null ? UNKNOWN : shortId(instanceId)),
+    cell: ({ task: { instanceId, state } }) =>
+      instanceId !== null ? shortId(instanceId) : state === "stopped" ? NONE : UNKNOWN,
   },
 ];
 
@@ -93,7 +95,7 @@ const INSTANCE_COLUMNS: readonly Column<Instance>[] = [
   },
   { title: "Client id", wideOnly: true, cell: ({ clientId }) => printable(clientId) },
   { title: "Host", cell: ({ host }) => printable(host) },
-  { title: "URL", wideOnly: true, cell: ({ url }) => (url === null ? UNKNOWN : printable(url)) },
+  { title: "URL", wideOnly: true, cell: ({ url }) => (url === null ? NONE : printable(url)) },
   { title: "Tasks", number: true, cell: ({ tasks }) => number(tasks?.length) },
 ];
 

@@ -10,7 +10,7 @@ import { Command } from "../../ui/code.tsx";
 import { Card, Page } from "../../ui/layout.tsx";
 import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { Badge, Unknown } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { MissingGroups } from "../groups/group-table.tsx";
 import { ApplicationView } from "./application.tsx";
@@ -39,8 +39,10 @@ const COLUMNS: readonly Column<ApplicationPage["applications"][number]>[] = [
     cell: ({ hasKeptRecords }) =>
       hasKeptRecords ? (
         <Badge tone="warn">Yes</Badge>
+      ) : hasKeptRecords === null ? (
+        <Unknown why="The application's page has the cause" />
       ) : (
-        <span class="soft">{hasKeptRecords === null ? "Unknown" : "None"}</span>
+        <span class="soft">None</span>
       ),
   },
 ];
@@ -62,9 +64,9 @@ function ApplicationList(): VNode {
         </div>
         <Loaded resource={resource}>
           {(page) => {
-            if (page.total === 0 && search !== undefined) return <NoMatch noun="application" />;
             if (page.total === 0 && !page.complete)
               return <Empty icon="streams" tone="neutral" title="The applications are unknown" />;
+            if (page.total === 0 && search !== undefined) return <NoMatch noun="application" />;
             if (page.total === 0) {
               return (
                 <Empty icon="streams" title={noneVisible("applications")}>

@@ -1,11 +1,14 @@
 /** An application's kept records, and sending them back or discarding them. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { changeResult } from "../../../src/client/queue/admin/results.ts";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Application, KeptChange, KeptPage, KeptRedrive } from "../../lib/contract.ts";
-import { count, dateTime, number, printable, UNKNOWN } from "../../lib/format.ts";
+import { count, dateTime, NONE, number, printable } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
+import { type Result, warn } from "../../lib/results.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { param, setParams, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
@@ -37,6 +40,13 @@ export const keptCount = (kept: Kept, amount = kept.count): string =>
 
 export function KeptRecords({ id, kept }: { id: string; kept: Kept }): VNode {
   const [choice, setChoice] = useState<Choice>();
+  /** From all pages and reasons. */
+  const [selected, setSelected] = useState<readonly number[]>([]);
+  const close = (): void => setChoice(undefined);
+  const finish = (): void => {
+    setSelected([]);
+    close();
+  };
   const reasons = Object.keys(kept.byReason).filter((each) => each !== "other") as Reason[];
   const reason = reasons.find((each) => each === param("reason"));
   return (
@@ -54,12 +64,25 @@ export function KeptRecords({ id, kept }: { id: string; kept: Kept }): VNode {
           kept={kept}
           reasons={reasons}
           reason={reason}
+          selected={selected}
+          onSelect={setSelected}
           onChoice={setChoice}
         />
       )}
-      {choice && <Change id={id} choice={choice} onClose={() => setChoice(undefined)} />}
+      {choice && <Change id={id} choice={choice} onClose={close} onDone={finish} />}
     </>
   );
+}
+
+/** Why the user can neither send records back nor discard them. The brokers check the records' topics. */
+function useObstacle(id: string): string | undefined {
+  const [group, producer] = [`${id}.redrive`, `${id}-streams.redrive`];
+  const onGroup = useRights("group", group);
+  const onProducer = useRights("transactional-id", producer);
+  if (onGroup.isKnown && !onGroup.may("read")) return needs("read", "group", group);
+  if (onProducer.isKnown && !onProducer.may("write"))
+    return needs("write", "transactional-id", producer);
+  return undefined;
 }
 
 function List(props: {
@@ -67,19 +90,20 @@ function List(props: {
   kept: Kept;
   reasons: readonly Reason[];
   reason: Reason | undefined;
+  selected: readonly number[];
+  onSelect: (selected: readonly number[]) => void;
   onChoice: (choice: Choice) => void;
 }): VNode {
-  const { id, kept, reasons, reason, onChoice } = props;
-  const [checked, setChecked] = useState<readonly number[]>([]);
+  const { id, kept, reasons, reason, selected, onSelect, onChoice } = props;
+  const unavailable = useObstacle(id);
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const resource = useApi<KeptPage>(pathOf(id, "kept"), { reason, cursor: cursors.at(-1) }, 5000);
   const { cursor: next = null, records = [] } = resource.value ?? {};
-  const selected = records.map(({ offset }) => offset).filter((offset) => checked.includes(offset));
   const amount = reason === undefined ? kept.count : (kept.byReason[reason] ?? 0);
   const counted = `${kept.complete ? "" : "at least "}${count(amount, "kept record")}`;
   const chosen =
     selected.length > 0
-      ? { records: selected, title: count(selected.length, "kept record") }
+      ? { records: [...selected], title: count(selected.length, "kept record") }
       : {
           records: reason ?? ("all" as const),
           before: kept.endOffset,
@@ -95,7 +119,7 @@ function List(props: {
         label={`Select ${offset}`}
         value={selected.includes(offset)}
         onChange={(on) =>
-          setChecked(on ? [...selected, offset] : selected.filter((each) => each !== offset))
+          onSelect(on ? [...selected, offset] : selected.filter((each) => each !== offset))
         }
       />
     ),
@@ -125,14 +149,19 @@ function List(props: {
           />
         ))}
         <span class="grow" />
+        {selected.length > 0 && (
+          <Button compact kind="quiet" label="Clear" onClick={() => onSelect([])} />
+        )}
         <Button
           compact
           label={`Discard ${which}`}
+          unavailable={unavailable}
           onClick={() => onChoice({ ...chosen, action: "discard" })}
         />
         <Button
           compact
           label={`Send ${which} back`}
+          unavailable={unavailable}
           onClick={() => onChoice({ ...chosen, action: "redrive" })}
         />
       </div>
@@ -149,7 +178,10 @@ function List(props: {
         }
       </Loaded>
       <div class="card-footer">
-        <span>{counted}</span>
+        <span>
+          {counted}
+          {selected.length > 0 && `, ${number(selected.length)} selected`}
+        </span>
         <CursorPager
           cursors={cursors}
           next={next}
@@ -205,7 +237,7 @@ function columnsOf(topic: string): readonly Column<KeptRecord>[] {
       title: "Timestamp",
       whole: true,
       wideOnly: true,
-      cell: ({ timestamp }) => (timestamp === null ? UNKNOWN : time(timestamp)),
+      cell: ({ timestamp }) => (timestamp === null ? NONE : time(timestamp)),
     },
     { title: "Key", wideOnly: true, cell: (record) => <Preview payload={recordKey(record)} /> },
     { title: "Value", cell: (record) => <Preview payload={recordValue(record)} /> },
@@ -221,32 +253,22 @@ function Change({
   id,
   choice,
   onClose,
+  onDone,
 }: {
   id: string;
   choice: Choice;
   onClose: () => void;
+  onDone: () => void;
 }): VNode {
   const { action, before, records, title } = choice;
   const [partly, setPartly] = useState(false);
   const isRedrive = action === "redrive";
-  async function run(): Promise<string> {
+  async function run(): Promise<Result> {
     const request = { records, before, ...(partly && { partlyProcessed: true }) };
-    const {
-      count: amount,
-      outcome,
-      problems,
-    } = await send<KeptChange>("POST", pathOf(id, action), request);
-    const what = count(amount, "kept record");
-    const done = isRedrive ? `Sent ${what} back.` : `Discarded ${what}.`;
-    if (outcome === "done" && problems.length === 0) return done;
-    // Only a full success is a toast. Every other answer stays in the dialog.
-    throw new Error(
-      printable(
-        [outcome === "nothing" ? "None of these records is still kept." : done, ...problems].join(
-          " ",
-        ),
-      ),
-    );
+    const change = await send<KeptChange>("POST", pathOf(id, action), request);
+    const result = changeResult(action, "kept record", change.count, change);
+    for (const warning of result.warnings) warn(warning);
+    return result;
   }
   return (
     <ActionDialog
@@ -262,7 +284,7 @@ function Change({
       })}
       run={run}
       onClose={onClose}
-      onDone={onClose}
+      onDone={onDone}
     >
       {isRedrive ? (
         <>

@@ -121,8 +121,8 @@ function List(props: {
     );
   const isSelection = selected.length > 0;
   const chosen = isSelection
-    ? { amount: selected.length, letters: selected, before: undefined }
-    : { amount: dead ?? 0, before: deadBefore ?? undefined };
+    ? { amount: selected.length, letters: selected }
+    : { amount: dead ?? 0 };
   const which = isSelection ? "selected" : deadComplete || dead === null ? "all" : "oldest";
   const button = (action: Choice["action"], label: string): VNode => {
     const uncounted = dead === null && !isSelection ? "The letters cannot be counted." : undefined;
@@ -132,7 +132,7 @@ function List(props: {
         label={label}
         disabled={chosen.amount === 0}
         unavailable={uncounted ?? (chosen.amount === 0 ? undefined : obstacles[action])}
-        onClick={() => onChoice({ ...chosen, action })}
+        onClick={() => onChoice({ ...chosen, action, before: deadBefore ?? undefined })}
       />
     );
   };

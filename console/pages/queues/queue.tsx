@@ -151,7 +151,7 @@ function DescribedQueue({ id }: { id: string }): VNode {
                 ...(value.lost ? [{ ...LOST, value: number(value.lost) }] : []),
               ]}
             />
-            <DeadLetters queue={value} />
+            <DeadLetters key={value.deadLetterTopic} queue={value} />
             <Partitions queue={value} />
             <Command line={ottla("queue describe", [id])} />
           </>

@@ -103,7 +103,10 @@ export const RedriveRequest = z.strictObject({
       error: 'expected "all", or 1 to 1000 letters with partition and offset',
     })
     .describe('"all", or positions in the dead-letter topic'),
-  before: z.string().optional().describe("The queue's `deadBefore`. Later letters are left out"),
+  before: z
+    .string()
+    .optional()
+    .describe('The `deadBefore` of the queue. "all" then leaves out later letters'),
 });
 export type RedriveRequest = z.infer<typeof RedriveRequest>;
 

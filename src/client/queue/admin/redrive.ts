@@ -337,9 +337,11 @@ async function choose(
   groupId: string,
   { before, letters }: DiscardOptions,
 ): Promise<Choice> {
-  const backlogs = backlogsBefore(await queueBacklogs(clients.admin, groupId), groupId, before);
+  const backlogs = await queueBacklogs(clients.admin, groupId);
+  // For selected letters, this only checks that their offsets still belong to the same topic.
+  const counted = backlogsBefore(backlogs, groupId, before);
   if (letters === "all") {
-    const filled = backlogs.filter((backlog) => deadCount([backlog]) > 0);
+    const filled = counted.filter((backlog) => deadCount([backlog]) > 0);
     return { parts: new Map(filled.map((backlog) => [backlog, undefined])), goneCount: 0 };
   }
   const parts = new Map<Backlog, number[]>();

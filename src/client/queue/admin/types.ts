@@ -87,7 +87,7 @@ export interface PauseResult {
 export interface RedriveOptions {
   /** Default: every letter that exists when the call begins. */
   readonly letters?: readonly DeadLetterId[] | undefined;
-  /** The `deadBefore` of a description. Later letters are left out. */
+  /** The `deadBefore` of a description. Later letters are left out, unless `letters` names them. */
   readonly before?: string | undefined;
 }
 
@@ -104,7 +104,7 @@ export interface RedriveResult {
 export interface DiscardOptions {
   /** The letters to give up, or every letter that exists when the call begins. */
   readonly letters: readonly DeadLetterId[] | "all";
-  /** The `deadBefore` of a description. Later letters are left out. */
+  /** The `deadBefore` of a description. Later letters are left out, unless `letters` names them. */
   readonly before?: string | undefined;
 }
 

@@ -137,7 +137,9 @@ export class QueueAdmin implements AsyncDisposable {
     for await (const { messages } of consumer.batches({ signal: AbortSignal.timeout(READ_MS) })) {
       return messages.filter(({ offset }) => offset < to);
     }
-    return [];
+    // Silence must not pass for a range without letters, which would be counted as 0.
+    if ((consumer.position({ topic, partition }) ?? from) >= to) return [];
+    throw new OttlaError("REQUEST_TIMED_OUT", `the leader of ${topic}-${partition} did not answer`);
   }
 }
 

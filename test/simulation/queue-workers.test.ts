@@ -226,6 +226,7 @@ test("jobs that wait in isolation after a crash are reported", async () => {
     await sim.until(() => startsCount === 17);
     const { problems } = await new QueueAdmin(sim.clientOptions).describe(topic);
     expect(problems).toMatchObject([
+      { reason: "jobs-failing", message: expect.stringContaining("disconnected") },
       { reason: "jobs-isolated", message: expect.stringMatching(/^3 waiting/) },
     ]);
   });

@@ -83,7 +83,7 @@ const kept = scenario(
     await next.expectFetch("the restarted follower has the other jobs", [1, 2, 3]);
     await next.acknowledge("release", 1, 2, 3);
     await configure(script, groupId, HOLD, "100");
-    await untilReasons(script, "jobs-lost");
+    await untilReasons(script, "jobs-failing jobs-lost");
     script.expectEqual("the jobs are lost when the hold ends", (await describe(script)).lost, 3);
   },
 );

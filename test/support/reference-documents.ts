@@ -55,6 +55,11 @@ Brokers recognize every setting of Kafka 4.4. The [topic](#topic-settings), [gro
 \`kafka-configs\` and the SDK's \`Admin\` change them at run time. A default is followed by the allowed
 values, if they are limited. Lists are separated by commas.
 
+A setting in milliseconds takes a duration such as \`7d\` or \`1h30m\` (ms, s, m or min, h, d, w), and one in bytes a size such as
+\`1GiB\` or \`500MB\` (B, kB, MB, GB, TB, KiB, MiB, GiB, TiB). A bare number is milliseconds or bytes, and \`6M\` or \`1G\` is
+refused as ambiguous. The broker stores and returns the plain number. Kafka's requests take no units, and neither does a setting
+in another unit, such as \`log.retention.hours\`.
+
 These defaults differ from Kafka's, and their descriptions give the reason:
 ${listOf(namesOf([...brokers, ...groups].filter((each) => isUsed(each) && each.name in DEFAULT_DIFFERENCES)))}.
 

@@ -27,6 +27,7 @@ import { hasJoinedSecret, hideSecret } from "./secrets.ts";
 import { isListenerSecurityKey, securedListeners } from "./security/check-security.ts";
 import { checkPeerAuthentication } from "./security/peer-authentication.ts";
 import { checkSignOn } from "./security/sign-on-config.ts";
+import { plainValue, unitProblem } from "./units.ts";
 import { configBoolean, configNumber, resolveConfig } from "./values.ts";
 
 const DEFAULT_VOTER_PORT = 9392;
@@ -49,10 +50,12 @@ export function parseBrokerConfig(
   given: ReadonlyMap<string, string>,
   metadataVersion: number = HIGHEST_METADATA_VERSION,
 ): BrokerConfig {
-  const properties = withTieringDefault(withFittingSession(withSafeRack(trimmed(given))));
+  const properties = withTieringDefault(withFittingSession(withSafeRack(normalized(given))));
   refuseProtection(properties);
   refuseZooKeeper(properties);
   for (const [key, value] of properties) {
+    const problem = unitProblem("broker", key, value);
+    if (problem !== undefined) throw new OttlaError("INVALID_CONFIG", problem, { field: key });
     if (!isForeignKey(key)) validateConfigValue("broker", key, value);
   }
   groupsConfig(properties);
@@ -161,8 +164,10 @@ function parseLabel(properties: ReadonlyMap<string, string>, key: string): strin
 }
 
 /** Kafka trims every value. */
-function trimmed(given: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
-  const entries = [...given].map(([key, value]) => [key, value.trim()] as const);
+function normalized(given: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  const entries = [...given].map(
+    ([key, value]) => [key, plainValue("broker", key, value.trim())] as const,
+  );
   return new Map(entries.filter(([key, value]) => value !== "" || !EMPTY_IS_UNSET.has(key)));
 }
 

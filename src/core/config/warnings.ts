@@ -10,6 +10,7 @@ import { hasOnlyRole } from "./roles.ts";
 import { hasJoinedSecret, hideSecret, JOINED_ADVICE } from "./secrets.ts";
 import { isListenerSecurityKey, isOpen, securityWarnings } from "./security/check-security.ts";
 import { isSignOnUnused } from "./security/sign-on-config.ts";
+import { plainValue } from "./units.ts";
 import { configBoolean, configNumber } from "./values.ts";
 
 export interface ConfigWarning {
@@ -111,6 +112,23 @@ export function valueWarnings(
     const acting = actingValue(scope, key, value);
     if (acting === value) return [];
     return `${key}=${hideSecret(value)} is beyond what Ottla supports, and acts as ${acting}`;
+  });
+}
+
+/** For the values that an operator has just set, as they were written. Null restores a default. */
+export function changeWarnings(
+  scope: ConfigScope,
+  given: ReadonlyMap<string, string | null>,
+): string[] {
+  return [...given].flatMap(([key, written]) => {
+    const definition = configKeys(scope).get(key);
+    if (written === null || definition === undefined) return [];
+    const value = plainValue(scope, key, written).trim();
+    if (!definition.effect)
+      return value === definition.defaultValue ? [] : `${key} is stored, but has no effect`;
+    if (key.endsWith("retention.ms") && /^[1-9]\d{0,2}$/.test(written.trim()))
+      return `${key}=${value} means ${value} ms; for days, write ${value}d`;
+    return valueWarnings(scope, [[key, value]]);
   });
 }
 

@@ -1,6 +1,7 @@
 /** The difference between two sets of values, and its wording. */
+
+import { withUnit } from "../../core/base/quantities.ts";
 import type { Changes } from "./model.ts";
-import { withUnit } from "./quantities.ts";
 
 type Scalar = string | number | boolean;
 export type Values<Value = Scalar> = Readonly<Record<string, Value | undefined>>;

@@ -1,7 +1,7 @@
+import { withUnit } from "../../core/base/quantities.ts";
 import { count } from "../../core/base/text.ts";
 import { valueWarnings } from "../../core/config/warnings.ts";
 import { about, type Current, type Plan, type Policy, type Topic } from "./model.ts";
-import { withUnit } from "./quantities.ts";
 import { settingsSteps } from "./settings.ts";
 
 export function planTopic(plan: Plan, entry: Topic, current: Current, policy: Policy): void {
@@ -14,7 +14,7 @@ export function planTopic(plan: Plan, entry: Topic, current: Current, policy: Po
   } else if (found.isMirror) {
     plan.warnings.push(about(entry, "it is a mirror, so it is left as it is until it is promoted"));
   } else if (absent) {
-    const text = `delete ${id} and its records`;
+    const text = `delete ${id} with its records, its schedules and its groups' offsets`;
     plan.steps.push({ action: "delete-topic", entry, item: entry, text, needs: "delete" });
   } else {
     planPartitions(plan, entry, found.partitionsCount);

@@ -4,6 +4,7 @@
  */
 
 import { z } from "zod";
+import { EXPECTED, type Measure, measureOf, parseQuantity } from "../../core/base/quantities.ts";
 import {
   type ConfigDefinition,
   configKeys,
@@ -15,7 +16,6 @@ import { DORMANT_TIERING } from "../../core/config/values.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { SHOWN_COUNT } from "../core/mistakes.ts";
 import type { Scope, Settings } from "../core/model.ts";
-import { EXPECTED, type Measure, measureOf, parseQuantity } from "../core/quantities.ts";
 import { canonical } from "../core/settings.ts";
 
 type Issue = z.core.$ZodRawIssue;

@@ -74,6 +74,8 @@ export interface AlterConfigResult {
   readonly resource: ConfigResourceType;
   readonly name: string;
   readonly error: ItemError | null;
+  /** The named keys that were already stored like this. Absent if there are none, and up to release 0.6.0. */
+  readonly unchangedKeys?: readonly string[];
 }
 
 export function decideAlterConfigs(
@@ -83,7 +85,11 @@ export function decideAlterConfigs(
 ): Decision<{ readonly resources: readonly AlterConfigResult[] }> {
   const { asked, changes, resources } = configChanges(image, request, context);
   if (request.validateOnly) return { records: [], reply: { resources } };
-  return { ...withConsequences(image, changes, asked, context), reply: { resources } };
+  const decided = withConsequences(image, changes, asked, context);
+  // An earlier part of the request has stored the keys, and this one finishes their elections.
+  const isLaterPart = changes.length === 0 && decided.records.length > 0;
+  const results = isLaterPart ? resources.map(({ unchangedKeys: _, ...rest }) => rest) : resources;
+  return { ...decided, reply: { resources: results } };
 }
 
 /** The changes of the resources that are not refused. */
@@ -104,6 +110,7 @@ export function configChanges(
   const seen = new Set<string>();
   const limits = new LimitCheck(image);
   const resources = request.resources.map((resource) => {
+    let unchangedKeys: string[] = [];
     const error = itemErrorOf(() => {
       const id = configResource(resource.resource, resource.name);
       if (seen.has(id))
@@ -116,8 +123,13 @@ export function configChanges(
       changes.push(...own);
       const { name, operations } = resource;
       asked.push(...operations.map(({ key }) => ({ resource: resource.resource, name, key })));
+      const changed = new Set(own.map(({ key }) => key));
+      // Setting this key again wakes a dormant tiering, which removes only the mark.
+      if (changed.has(DORMANT_TIERING)) changed.add(REMOTE_STORAGE_ENABLE);
+      unchangedKeys = operations.flatMap(({ key }) => (changed.has(key) ? [] : key));
     });
-    return { resource: resource.resource, name: resource.name, error };
+    const result = { resource: resource.resource, name: resource.name, error };
+    return unchangedKeys.length === 0 ? result : { ...result, unchangedKeys };
   });
   return { changes, asked, resources };
 }

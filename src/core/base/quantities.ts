@@ -2,7 +2,7 @@
 
 const UNITS = {
   count: {},
-  ms: { w: 604_800_000, d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 },
+  ms: { w: 604_800_000, d: 86_400_000, h: 3_600_000, m: 60_000, min: 60_000, s: 1_000, ms: 1 },
   bytes: {
     TiB: 2 ** 40,
     TB: 1e12,
@@ -27,7 +27,7 @@ const TERM = /^(\d+)(?:\.(\d+))?(?:e\+?(\d{1,2}))?\s*([a-z]*)$/i;
 
 export function measureOf(key: string): Measure {
   if (/(?:\.ms|Ms)$/.test(key)) return "ms";
-  return /(?:\.bytes|byte_rate)$/.test(key) ? "bytes" : "count";
+  return /(?:\.bytes(?:\.per\.second)?|byte_rate|\.throttled\.rate)$/.test(key) ? "bytes" : "count";
 }
 
 export function parseQuantity(given: string, measure: Measure): bigint | undefined {
@@ -35,7 +35,7 @@ export function parseQuantity(given: string, measure: Measure): bigint | undefin
   if (/^[+-]?\d+$/.test(text)) return BigInt(text);
   // In many countries 60.000 means sixty thousand.
   if (/^\d{1,3}\.\d{3}$/.test(text)) return undefined;
-  const terms = measure === "ms" ? text.split(/(?<=[smhdw])\s*(?=\d)/) : [text];
+  const terms = measure === "ms" ? text.split(/(?<=[smnhdw])\s*(?=\d)/) : [text];
   let sum = 0n;
   for (const term of terms) {
     const [, whole, fraction = "", exponent = "0", unit = ""] = TERM.exec(term) ?? [];
@@ -43,10 +43,17 @@ export function parseQuantity(given: string, measure: Measure): bigint | undefin
     if (whole === undefined || factor === undefined) return undefined;
     const scaled = BigInt(whole + fraction) * BigInt(factor) * 10n ** BigInt(exponent);
     const divisor = 10n ** BigInt(fraction.length);
-    if (scaled % divisor !== 0n) return undefined;
-    sum += scaled / divisor;
+    // Few fractions of a binary unit are whole bytes, so those are rounded.
+    if (scaled % divisor !== 0n && (measure !== "bytes" || factor === 1)) return undefined;
+    sum += (scaled + divisor / 2n) / divisor;
   }
   return sum;
+}
+
+/** A duration with its units, such as `1h30m`. Undefined for a bare number, whose unit would be a guess. */
+export function durationMs(text: string): number | undefined {
+  const ms = Number(/[a-z]$/.test(text) ? parseQuantity(text, "ms") : undefined);
+  return Number.isSafeInteger(ms) ? ms : undefined;
 }
 
 /** Case matters in a duration, where `6M` may mean months. Sizes may be Kubernetes' `Gi`. */
@@ -65,4 +72,14 @@ export function withUnit(key: string, value: string | number | boolean): string 
     ([name, factor]) => name !== "w" && factor > 1 && BigInt(text) % BigInt(factor) === 0n,
   );
   return unit === undefined ? text : `${BigInt(text) / BigInt(unit[1])}${unit[0]}`;
+}
+
+const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"] as const;
+
+/** Rounded, and one word, such as `1.5MiB`. */
+export function formatSize(bytes: number): string {
+  let value = bytes;
+  let unit = 0;
+  for (; value >= 1_023.95 && unit < SIZE_UNITS.length - 1; unit++) value /= 1_024;
+  return `${unit === 0 ? value : value.toFixed(1)}${SIZE_UNITS[unit]}`;
 }

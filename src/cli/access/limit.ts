@@ -1,5 +1,6 @@
 /** `ottla limit ...`: limits for the topics whose names start with a prefix. */
 import { type Command, InvalidArgumentError } from "commander";
+import { durationMs } from "../../core/base/quantities.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
   formatRetention,
@@ -10,7 +11,6 @@ import {
 import { integer } from "../arguments.ts";
 import { withAdmin } from "../common.ts";
 import { count, formatTable, note, UsageError } from "../output.ts";
-import { durationMs } from "../records/positions.ts";
 import { type AccessOptions, accessCommand, report, reportAll } from "./command.ts";
 
 type Value = number | "none";

@@ -1,5 +1,7 @@
 /** `ottla quota ...`: limits on the rates of users, client ids and addresses. */
+
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { parseQuantity } from "../../core/base/quantities.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
   CLIENT_QUOTA_KEYS,
@@ -24,15 +26,6 @@ interface Options extends AccessOptions {
 }
 
 const KEYS: readonly QuotaKey[] = [...CLIENT_QUOTA_KEYS, ...IP_QUOTA_KEYS];
-const UNITS: Readonly<Record<string, number>> = {
-  "": 1,
-  kb: 1e3,
-  mb: 1e6,
-  gb: 1e9,
-  kib: 2 ** 10,
-  mib: 2 ** 20,
-  gib: 2 ** 30,
-};
 
 export function registerQuota(program: Command): void {
   const quota = program.command("quota").description("manage the rate limits of clients");
@@ -84,12 +77,11 @@ function keyOf(text: string): QuotaKey {
 function assignment(text: string, earlier: ClientQuota["values"] = {}): ClientQuota["values"] {
   const [name = ""] = text.split("=");
   const key = keyOf(name);
-  const [, digits, unit = ""] =
-    /^(\d+(?:\.\d+)?)([a-z]*)$/i.exec(text.slice(name.length + 1)) ?? [];
+  const given = text.slice(name.length + 1);
   const isBytes = key.endsWith("byte_rate");
-  const factor = isBytes || unit === "" ? UNITS[unit.toLowerCase()] : undefined;
-  const value = Number(digits) * (factor ?? Number.NaN);
-  if (value > 0) return { ...earlier, [key]: unit === "" ? value : Math.round(value) };
+  const isPlain = /^\d+(?:\.\d+)?$/.test(given);
+  const value = Number(isPlain ? given : isBytes ? parseQuantity(given, "bytes") : undefined);
+  if (value > 0) return { ...earlier, [key]: value };
   const units = isBytes ? ", with an optional unit: kB, MB, GB, KiB, MiB or GiB" : "";
   throw new InvalidArgumentError(`It must be ${key}= and a number above 0${units}.`);
 }

@@ -1,5 +1,6 @@
 /** The options of the commands that move partitions. */
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { parseQuantity } from "../../core/base/quantities.ts";
 import { REASSIGNMENT_LIMITS } from "../../core/model/reassignment-limits.ts";
 import { integer } from "../arguments.ts";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
@@ -12,21 +13,9 @@ export interface ExecuteOptions extends JobOptions {
   readonly wait: boolean;
 }
 
-const UNITS = new Map([
-  ["", 1],
-  ["b", 1],
-  ["kb", 1e3],
-  ["mb", 1e6],
-  ["gb", 1e9],
-  ["kib", 2 ** 10],
-  ["mib", 2 ** 20],
-  ["gib", 2 ** 30],
-]);
-
 /** Bytes per second, such as `50000000`, `50MB` or `1.5GiB/s`. */
 export function byteRate(text: string): number {
-  const [, digits, unit = ""] = /^(\d+(?:\.\d+)?) ?([a-z]*)(?:\/s)?$/i.exec(text) ?? [];
-  const value = Math.round(Number(digits) * (UNITS.get(unit.toLowerCase()) ?? Number.NaN));
+  const value = Number(parseQuantity(text.replace(/\/s$/i, ""), "bytes"));
   if (value >= 1 && Number.isSafeInteger(value)) return value;
   throw new InvalidArgumentError(
     "It must be 1 or more bytes per second, with an optional unit: kB, MB, GB, KiB, MiB or GiB.",

@@ -1,21 +1,14 @@
 /** Where `ottla consume` starts and stops: `--from`, `--until` and `--partition`. */
 import { InvalidArgumentError } from "commander";
+import { durationMs } from "../../core/base/quantities.ts";
 import { partitionNumber, type StartPosition, startPosition } from "../arguments.ts";
 import { count, printable } from "../output.ts";
 
 export type FromPosition = StartPosition | { readonly type: "last"; readonly count: number };
 export type UntilPosition = Exclude<StartPosition, { readonly type: "beginning" }>;
 
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  w: 604_800_000,
-};
 const TIMES = "@milliseconds since 1970, or an ISO-8601 time such as 2026-01-31T12:00:00Z";
-export const UNIT_NAMES: string = Object.keys(UNIT_MS).join(", ");
+export const UNIT_NAMES: string = "ms, s, m, h, d, w";
 const UNITS = `Relative times take ${UNIT_NAMES}.`;
 const STARTS_SHOWN = 6;
 
@@ -35,16 +28,6 @@ export function untilPosition(text: string, nowMs: number): UntilPosition {
   throw new InvalidArgumentError(
     `It must be end, an offset, now, a relative time such as -5m or +30s, ${TIMES}. ${UNITS}`,
   );
-}
-
-/** Such as `1h30m`. */
-export function durationMs(text: string): number | undefined {
-  if (!/^(?:\d{1,6}(?:ms|[smhdw])){1,6}$/.test(text)) return undefined;
-  let ms = 0;
-  for (const [, amount, unit] of text.matchAll(/(\d+)([a-z]+)/g)) {
-    ms += Number(amount) * (UNIT_MS[unit as string] as number);
-  }
-  return ms;
 }
 
 function positionOf(text: string, nowMs: number): StartPosition | undefined {

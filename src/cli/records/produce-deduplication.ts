@@ -1,6 +1,7 @@
 /** The options of `ottla produce` for deduplication. */
 import { type Command, InvalidArgumentError } from "commander";
 import type { Deduplication } from "../../client/index.ts";
+import { durationMs } from "../../core/base/quantities.ts";
 import {
   DEDUPLICATION_LIMITS,
   DEFAULT_REQUEST_TTL_MS,
@@ -8,7 +9,7 @@ import {
   requestKeyProblem,
 } from "../../core/model/deduplication.ts";
 import { UsageError } from "../output.ts";
-import { durationMs, UNIT_NAMES } from "./positions.ts";
+import { UNIT_NAMES } from "./positions.ts";
 
 export interface DeduplicationOptions {
   readonly deduplicationId?: string;

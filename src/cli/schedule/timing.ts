@@ -1,8 +1,9 @@
 /** `--delay` and `--at`, which `ottla produce` and `ottla schedule create` share. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { isoTime } from "../../core/base/iso-time.ts";
+import { durationMs } from "../../core/base/quantities.ts";
 import { SCHEDULE_LIMITS } from "../../core/model/schedules.ts";
-import { durationMs, UNIT_NAMES } from "../records/positions.ts";
+import { UNIT_NAMES } from "../records/positions.ts";
 
 export interface TimingOptions {
   readonly delay?: number;

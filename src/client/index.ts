@@ -12,6 +12,7 @@ export {
   Admin,
   type AdminCloseOptions,
   type AdminOptions,
+  type AlteredConfigs,
   type BrokerDescription,
   type CallOptions,
   type ChangeOptions,

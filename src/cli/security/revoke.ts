@@ -12,9 +12,11 @@ const TIMEOUT_MS = 5_000;
 /** The security directory may be on a machine that cannot reach the cluster, so a failure only says what is left to do. */
 export async function revoke(profile: string, ids: readonly number[]): Promise<boolean> {
   const changes = [{ key: REMOVED_IDS, operation: "append", value: ids.join() }] as const;
-  const command = withCluster(new Command(), TIMEOUT_MS).action((options: ClusterOptions) =>
-    withAdmin(options, (admin) => admin.alterConfigs([{ type: "broker", name: "", changes }])),
-  );
+  const command = withCluster(new Command(), TIMEOUT_MS).action(async (options: ClusterOptions) => {
+    await withAdmin(options, (admin) =>
+      admin.alterConfigs([{ type: "broker", name: "", changes }]),
+    );
+  });
   try {
     await command.parseAsync(["--profile", resolve(profile)], { from: "user" });
     return true;

@@ -43,6 +43,7 @@ import { describedCluster } from "./cluster-admin.ts";
 import { confirmedTime } from "./cluster-time.ts";
 import {
   alterationMessage,
+  alteredConfigs,
   configEntry,
   describedConfigs,
   groupOperations,
@@ -104,7 +105,13 @@ import type {
 } from "./share-offsets.ts";
 import * as shares from "./share-offsets.ts";
 import { retryThrottled } from "./throttled-calls.ts";
-import { createdTopics, describedTopic, newTopicMessage, TopicLookup } from "./topic-admin.ts";
+import {
+  createdTopics,
+  deleteTopics,
+  describedTopic,
+  newTopicMessage,
+  TopicLookup,
+} from "./topic-admin.ts";
 import type {
   ListTransactionsOptions,
   PartitionProducers,
@@ -116,6 +123,7 @@ import * as transactions from "./transaction-admin.ts";
 import type {
   AdminCloseOptions,
   AdminOptions,
+  AlteredConfigs,
   CallOptions,
   ChangeOptions,
   ClusterDescription,
@@ -214,17 +222,18 @@ export class Admin implements AsyncDisposable {
 
   /**
    * Rejects with UNKNOWN_TOPIC_OR_PARTITION unless `ifExists` is set. As with `createTopics`, a
-   * retry may find that its first attempt succeeded.
+   * retry may find that its first attempt succeeded. `{ id }` in place of a name cannot delete a
+   * topic that was created again, and rejects with UNKNOWN_TOPIC_ID instead.
    */
-  async deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Promise<void> {
-    const topics = parse.names(names, "names");
+  async deleteTopics(
+    names: readonly (string | { readonly id: string })[],
+    options: DeleteTopicsOptions = {},
+  ): Promise<void> {
+    const topics = parse.namesOrIds(names, "names");
     const { ifExists = false, internal = false, ...call } = parse.deleteTopicsOptions(options);
-    const results = await this.#run(call, (whole) =>
-      retryThrottled(this.#cluster, topics, whole, (some, attempt) =>
-        this.#cluster.find("DeleteTopics", { topics: some, internal }, attempt),
-      ),
+    await this.#run(call, (whole) =>
+      deleteTopics(this.#cluster, topics, { ifExists, internal }, whole),
     );
-    throwFirst(results, ifExists ? "UNKNOWN_TOPIC_OR_PARTITION" : undefined);
   }
 
   /** Returns all topics. They are sorted by name. */
@@ -309,16 +318,19 @@ export class Admin implements AsyncDisposable {
     return describedConfigs(response);
   }
 
-  /** Changes only the named settings (KIP-339). A change that would delete stored records needs `confirm`. */
+  /**
+   * Changes only the named settings (KIP-339). A change that would delete stored records needs
+   * `confirm`. The results are in the order of `alterations`.
+   */
   async alterConfigs(
     alterations: readonly ConfigAlteration[],
     options: ConfirmOptions = {},
-  ): Promise<void> {
+  ): Promise<readonly AlteredConfigs[]> {
     const wanted = parse.configAlterations(alterations, "alterations");
     const { confirm = false, validateOnly = false, ...call } = parse.confirmOptions(options);
     const request = { resources: wanted.map(alterationMessage), validateOnly, confirm };
     const response = await this.#change("IncrementalAlterConfigs", request, call);
-    for (const { error, resource } of response.resources) throwItem(error, resource?.name ?? "");
+    return alteredConfigs(request.resources, response);
   }
 
   /** Every setting of a consumer or share group. The group need not exist. */
@@ -340,14 +352,14 @@ export class Admin implements AsyncDisposable {
     groupId: string,
     configs: Readonly<Record<string, string | number | boolean | null>>,
     options: ConfirmOptions = {},
-  ): Promise<void> {
+  ): Promise<AlteredConfigs> {
     const name = parseGroupId(groupId);
     const operations = groupOperations(parseGroupConfigs(configs, "configs"));
     const { confirm = false, validateOnly = false, ...call } = parse.confirmOptions(options);
     const resource = { type: CONFIG_RESOURCE_TYPE.group, name };
     const request = { resources: [{ resource, operations }], validateOnly, confirm };
     const response = await this.#change("IncrementalAlterConfigs", request, call);
-    for (const { error } of response.resources) throwItem(error, name);
+    return alteredConfigs(request.resources, response)[0]!;
   }
 
   async listOffsets(

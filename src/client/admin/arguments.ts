@@ -64,6 +64,10 @@ export function options<Options>(
 }
 
 export const names = arrayOf(string);
+const byId = object<{ readonly id: string }>({ id: string });
+export const namesOrIds = arrayOf((value, field) =>
+  isObject(value) ? byId(value, field) : string(value, field),
+);
 export const partitions = arrayOf(object(PARTITION));
 /** The broker rejects a state that it does not know. */
 const states = optional(names as Shape<readonly GroupState[]>);
@@ -173,6 +177,7 @@ export const recordDeletions = arrayOf(
   object<RecordDeletion>({
     ...PARTITION,
     beforeOffset: (value, field) => (value === "high-watermark" ? value : int64(value, field)),
+    topicId: optional(string),
   }),
 );
 

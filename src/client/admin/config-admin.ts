@@ -3,7 +3,13 @@
 import type { ConfigEntryMessage, UnaryCalls } from "../cluster/messages.ts";
 import { CONFIG_OPERATION, CONFIG_RESOURCE_TYPE } from "./enums.ts";
 import { throwItem } from "./item-errors.ts";
-import type { ConfigAlteration, ConfigEntry, ConfigResource, ResourceConfig } from "./types.ts";
+import type {
+  AlteredConfigs,
+  ConfigAlteration,
+  ConfigEntry,
+  ConfigResource,
+  ResourceConfig,
+} from "./types.ts";
 
 type AlterationMessage = UnaryCalls["IncrementalAlterConfigs"]["request"]["resources"][number];
 
@@ -27,6 +33,17 @@ export function alterationMessage(alteration: ConfigAlteration): AlterationMessa
       value: value === undefined ? "" : String(value),
     })),
   };
+}
+
+export function alteredConfigs(
+  asked: readonly AlterationMessage[],
+  { resources }: UnaryCalls["IncrementalAlterConfigs"]["response"],
+): AlteredConfigs[] {
+  for (const { error, resource } of resources) throwItem(error, resource?.name ?? "");
+  return resources.map(({ unchangedKeys, warnings }, index) => {
+    const keys = asked[index]?.operations.map(({ key }) => key) ?? [];
+    return { changedKeys: keys.filter((key) => !unchangedKeys.includes(key)), warnings };
+  });
 }
 
 /** Null restores a default. */

@@ -24,6 +24,10 @@ export function exclusionOf(
   holds: readonly RetentionHold[],
 ): ConfigAlteration {
   if (!holds.some((hold) => hold.groupId === groupId)) {
+    if (holds.some((hold) => hold.groupId === null)) {
+      const message = `it is unknown whether queue ${groupId} has a retention hold on topic ${topic}, because a coordinator does not answer`;
+      throw new OttlaError("COORDINATOR_NOT_AVAILABLE", message);
+    }
     const holders = holds.flatMap((hold) => hold.groupId ?? []).join(", ") || "none";
     const message = `queue ${groupId} has no retention hold on topic ${topic}; the queues with one are: ${holders}`;
     throw new OttlaError("GROUP_ID_NOT_FOUND", message, { field: "groupId" });

@@ -47,8 +47,9 @@ export function deleteRecords(
   deletions: readonly RecordDeletion[],
   whole: Call,
 ): Promise<readonly DeletionResult[]> {
-  const items = deletions.map(({ beforeOffset, partition, topic }) => ({
+  const items = deletions.map(({ beforeOffset, partition, topic, topicId }) => ({
     topic,
+    ...(topicId !== undefined && { topicId }),
     partition,
     beforeOffset: beforeOffset === "high-watermark" ? -1 : beforeOffset,
   }));

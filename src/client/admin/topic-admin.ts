@@ -1,10 +1,12 @@
 /** The messages of the Admin's topic calls, and descriptions that wait for a new topic. */
 
+import { OttlaError } from "../../core/model/errors.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import type { TopicMessage, UnaryCalls } from "../cluster/messages.ts";
 import type { CallOptions as Call } from "../cluster/transport.ts";
 import { throwFirst } from "./item-errors.ts";
+import { retryThrottled } from "./throttled-calls.ts";
 import type { CreatedTopic, NewTopic, TopicDescription } from "./types.ts";
 
 /** How long a topic that this Admin created may take to reach the broker that answers. */
@@ -68,12 +70,35 @@ export function newTopicMessage({
 export function createdTopics({ topics }: UnaryCalls["CreateTopics"]["response"]): CreatedTopic[] {
   return topics
     .filter(({ error }) => error === null)
-    .map(({ id, name, partitions, replicationFactor }) => ({
+    .map(({ id, name, partitions, replicationFactor, warnings }) => ({
       name,
       id,
       partitions,
       replicationFactor,
+      ...(warnings.length > 0 && { warnings }),
     }));
+}
+
+export async function deleteTopics(
+  cluster: ClusterClient,
+  topics: readonly (string | { readonly id: string })[],
+  { ifExists, internal }: { readonly ifExists: boolean; readonly internal: boolean },
+  call: Call,
+): Promise<void> {
+  const namesIn = (some: typeof topics) => some.filter((each) => typeof each === "string");
+  const idsIn = (some: typeof topics) => some.filter((each) => typeof each !== "string");
+  // The broker answers in this order.
+  const items = [...namesIn(topics), ...idsIn(topics)];
+  const results = await retryThrottled(cluster, items, call, (some, attempt) => {
+    const request = { topics: namesIn(some), topicIds: idsIn(some).map(({ id }) => id), internal };
+    return cluster.find("DeleteTopics", request, attempt);
+  });
+  const missing = ifExists ? ["UNKNOWN_TOPIC_OR_PARTITION", "UNKNOWN_TOPIC_ID"] : [];
+  throwFirst(results.filter(({ error }) => !missing.includes(error?.code ?? "")));
+  if (results.length < items.length) {
+    const message = "the broker cannot delete a topic by its id; upgrade it, or name the topic";
+    throw new OttlaError("UNSUPPORTED_VERSION", message);
+  }
 }
 
 export function describedTopic({

@@ -88,7 +88,7 @@ export interface NewTopic {
    * The replicas of each partition, preferred leader first. Default: the controller assigns them.
    */
   readonly assignment?: readonly (readonly BrokerId[])[] | undefined;
-  /** Topic settings, by their Kafka names. */
+  /** Topic settings, by their Kafka names. Durations and sizes may have units, such as "7d" or "1GiB". */
   readonly configs?: Readonly<Record<string, string | number | boolean>> | undefined;
 }
 
@@ -97,6 +97,8 @@ export interface CreatedTopic {
   readonly id: string;
   readonly partitions: number;
   readonly replicationFactor: number;
+  /** About settings that were accepted. Absent if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 export interface PartitionDescription {
@@ -262,8 +264,15 @@ export interface ResourceConfig extends ConfigResource {
 export interface ConfigChange {
   readonly key: string;
   readonly operation: "set" | "delete" | "append" | "subtract";
-  /** Not used by "delete". */
+  /** Not used by "delete". Durations and sizes may have units, such as "7d" or "1GiB". */
   readonly value?: string | number | boolean | undefined;
+}
+
+export interface AlteredConfigs {
+  /** The named keys, without those that were already stored like this. */
+  readonly changedKeys: readonly string[];
+  /** About settings that were accepted. */
+  readonly warnings: readonly string[];
 }
 
 export interface ConfigAlteration extends ConfigResource {
@@ -297,6 +306,8 @@ export interface RecordDeletion extends TopicPartition {
    * read.
    */
   readonly beforeOffset: Offset | "high-watermark";
+  /** Rejects with PREVIEW_OUTDATED if the topic has another id. Default: any id. */
+  readonly topicId?: string | undefined;
 }
 
 export interface DeletedRecords extends TopicPartition {

@@ -12,6 +12,8 @@ export interface DeleteRecordsOne {
   readonly partition: PartitionIndex;
   /** -1: the high watermark. */
   readonly beforeOffset: Offset;
+  /** The id that the topic must have. Default: any. */
+  readonly topicId?: string | undefined;
 }
 
 export interface DeleteRecordsResult {

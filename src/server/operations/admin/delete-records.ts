@@ -38,6 +38,10 @@ export async function deleteRecordsOf(
       throw new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
     }
     const leader = partitions.require(topic, partition);
+    if (item.topicId !== undefined && item.topicId !== leader.name.topicId) {
+      const message = `topic ${topic} has the id ${leader.name.topicId}, not the one that was named`;
+      throw new OttlaError("PREVIEW_OUTDATED", message, { field: "topic_id" });
+    }
     const readOnly = partitions.writeRefusal(leader);
     if (readOnly !== undefined) throw readOnly;
     checkDeletable(leader);

@@ -77,11 +77,12 @@ export class ErasureLimits {
     }));
     return this.#unlessRefused(
       `cannot give ${name} the limit for erasure of its input, so erased values may stay in it; grant AlterConfigs on that topic, or run "ottla topic alter ${name} --config ${setting}=${this.#wantedMs(name)} --confirm"`,
-      () =>
-        this.#clients.admin.alterConfigs([{ type: "topic", name, changes }], {
+      async () => {
+        await this.#clients.admin.alterConfigs([{ type: "topic", name, changes }], {
           confirm: true,
           signal,
-        }),
+        });
+      },
     );
   }
 

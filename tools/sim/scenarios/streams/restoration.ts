@@ -26,7 +26,7 @@ function configure(
   stage: Stage,
   name: string,
   configs: Record<string, string | number>,
-): Promise<void> {
+): Promise<unknown> {
   const changes = Object.entries(configs).map(([key, value]) => ({
     key,
     operation: "set" as const,

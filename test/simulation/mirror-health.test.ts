@@ -4,7 +4,6 @@ import { storedGroups } from "../../src/cli/mirror/groups.ts";
 import type { MirrorOptions } from "../../src/cli/mirror/options.ts";
 import { progressPrinter } from "../../src/cli/mirror/run.ts";
 import { storeStartPositions } from "../../src/cli/mirror/start-positions.ts";
-import { warnOfOtherLimit } from "../../src/cli/topic/topic-mirror.ts";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
 import { Consumer } from "../../src/client/index.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
@@ -40,19 +39,18 @@ async function settingsOf({ admin }: Site): Promise<Record<string, string | null
   return Object.fromEntries(own.map(({ key, value }) => [key, value]));
 }
 
-test("the command and the copier warn of a copied limit that no longer bounds the mirror", () =>
+test("the broker and the copier warn of a copied limit that no longer bounds the mirror", () =>
   onTwoSites(async ({ a, b, until }) => {
-    const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-    onTestFinished(() => write.mockRestore());
     await a.admin.createTopics([{ name: "orders", configs: { "retention.bytes": "5000" } }]);
     mirror(a, b).run();
     await until(() => hasCaughtUp(b));
     const changes = [{ key: "retention.ms", operation: "set", value: "-1" }] as const;
-    await b.admin.alterConfigs([{ type: "topic", name: "orders", changes }]);
-    for (const { admin } of [a, b]) await warnOfOtherLimit(admin, "orders", changes);
+    const warningsOf = async ({ admin }: typeof a) =>
+      (await admin.alterConfigs([{ type: "topic", name: "orders", changes }]))[0]?.warnings;
     const warning = "applies retention.bytes=5000 only if you set that";
-    expect(write.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(warning)]);
+    expect(await warningsOf(b)).toEqual([expect.stringContaining(warning)]);
     expect(JSON.stringify(await mirror(a, b).plan())).toContain(warning);
+    expect(await warningsOf(a)).toEqual([]);
   }));
 
 test("what is not copied outlives its copier, and goes when it is fixed or left out", () =>

@@ -1,7 +1,15 @@
 /** `ottla config ...`: the settings of topics, groups and brokers. */
 import { type Command, Option } from "commander";
-import type { Admin, ConfigChange, ConfigEntry, ConfigResource } from "../../client/index.ts";
+import type {
+  Admin,
+  AlteredConfigs,
+  ConfigChange,
+  ConfigEntry,
+  ConfigResource,
+} from "../../client/index.ts";
+import { withUnit } from "../../core/base/quantities.ts";
 import { nearestOf } from "../../core/config/definitions.ts";
+import { nothingToDo } from "../../core/model/outcome.ts";
 import { parseAssignment } from "../../main/properties.ts";
 import { collect, integer } from "../arguments.ts";
 import {
@@ -11,9 +19,16 @@ import {
   withCluster,
   withOutput,
 } from "../common.ts";
-import { count, formatTable, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
-import { warnOfOtherLimit } from "../topic/topic-mirror.ts";
-import { warnOfValues } from "./value-warnings.ts";
+import {
+  count,
+  formatTable,
+  note,
+  report,
+  styledIf,
+  UsageError,
+  writeJson,
+  writeLine,
+} from "../output.ts";
 
 type Resource = ConfigResource | { readonly type: "group"; readonly name: string };
 
@@ -63,10 +78,10 @@ Examples:
 Either all changes are applied or none. A read-only setting needs a restart with a changed file.
 
 Examples:
-  $ ottla config alter --topic orders --set retention.ms=86400000
+  $ ottla config alter --topic orders --set retention.ms=1d
   $ ottla config alter --topic orders --append cleanup.policy=compact --confirm
   $ ottla config alter --group mail --set share.auto.offset.reset=earliest
-  $ ottla config alter --cluster --set log.retention.ms=1209600000
+  $ ottla config alter --cluster --set log.retention.ms=14d
   $ ottla config alter --broker 1 --delete log.retention.ms`,
     )
     .action(alter);
@@ -121,10 +136,16 @@ async function describe(keys: readonly string[], options: DescribeOptions): Prom
     entry.key,
     styledIf(!isChanged(entry), "faint", entry.source),
     entry.hasEffect ? (entry.readOnly ? "read-only" : "dynamic") : "no-effect",
-    entry.value,
+    shownValue(entry),
   ]);
   // The value comes last, because a long one such as `listeners` would widen every row.
   await writeLine(formatTable(["Key", "Source", "Mode", "Value"], rows));
+}
+
+/** The plain number comes first, for scripts. */
+function shownValue({ key, value }: ConfigEntry): string {
+  const readable = withUnit(key, value);
+  return readable === value ? value : `${value} (${readable})`;
 }
 
 function isChanged({ source }: ConfigEntry): boolean {
@@ -144,17 +165,14 @@ async function apply(
   resource: Resource,
   changes: readonly ConfigChange[],
   { confirm, dryRun: validateOnly }: AlterOptions,
-): Promise<void> {
-  if (resource.type !== "group") {
-    await admin.alterConfigs([{ ...resource, changes }], { confirm, validateOnly });
-    if (resource.type === "topic") await warnOfOtherLimit(admin, resource.name, changes);
-    return;
-  }
+): Promise<AlteredConfigs> {
+  if (resource.type !== "group")
+    return (await admin.alterConfigs([{ ...resource, changes }], { confirm, validateOnly }))[0]!;
   if (changes.some(({ operation }) => operation === "append" || operation === "subtract")) {
     throw new UsageError("no setting of a group is a list; give --set or --delete");
   }
   const configs = Object.fromEntries(changes.map(({ key, value = null }) => [key, value]));
-  await admin.alterGroupConfigs(resource.name, configs, { confirm, validateOnly });
+  return await admin.alterGroupConfigs(resource.name, configs, { confirm, validateOnly });
 }
 
 async function alter(options: AlterOptions): Promise<void> {
@@ -174,13 +192,19 @@ async function alter(options: AlterOptions): Promise<void> {
     );
   }
   const { dryRun } = options;
-  await withAdmin(options, (admin) => apply(admin, resource, changes, options));
-  warnOfValues(resource.type, changes);
+  const { changedKeys, warnings } = await withAdmin(options, (admin) =>
+    apply(admin, resource, changes, options),
+  );
+  for (const text of warnings) note(`warning: ${text}`);
   if (options.output === "json") {
     const { name: resourceName, type: resourceType } = resource;
-    await writeJson({ resourceType, resourceName, altered: changes.length, dryRun });
+    await writeJson({ resourceType, resourceName, altered: changedKeys.length, dryRun });
     return;
   }
+  if (changedKeys.length === 0)
+    return await report(
+      nothingToDo(`nothing to do: ${titleOf(resource)} already has these settings`),
+    );
   const done = dryRun ? "could be altered" : "altered";
-  await writeLine(`${count(changes.length, "setting")} of ${titleOf(resource)} ${done}`);
+  await writeLine(`${count(changedKeys.length, "setting")} of ${titleOf(resource)} ${done}`);
 }

@@ -1,20 +1,26 @@
 /** `ottla topic ...` */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
+import { deleteInEach, deletionError } from "../../api/services/inspect/record-deletion.ts";
+import { replacedError, requireSameTopic } from "../../api/services/inspect/topic-losses.ts";
 import {
   fetchUsage,
   holdUsage,
   totalUsage,
+  type Usage,
   type UsageOf,
 } from "../../api/services/inspect/topic-usage.ts";
 import type {
+  Admin,
   ConfigEntry,
   MirrorDescription,
   ResourceConfig,
   RetentionHold,
   TopicDescription,
 } from "../../client/index.ts";
+import { withUnit } from "../../core/base/quantities.ts";
 import { EXCLUDED_GROUPS } from "../../core/config/hold-exclusions.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
+import { nothingToDo } from "../../core/model/outcome.ts";
 import { collect, configs, integer, recordsBefore, replicaAssignment } from "../arguments.ts";
 import {
   type ClusterOptions,
@@ -23,19 +29,20 @@ import {
   withCluster,
   withOutput,
 } from "../common.ts";
-import { warnOfValues } from "../config/value-warnings.ts";
 import {
   count,
   formatTable,
   note,
   printable,
+  report,
   styledIf,
   UsageError,
   writeJson,
   writeLine,
 } from "../output.ts";
 import { fetchHolds, formatHolds } from "./topic-holds.ts";
-import { fetchMirrors, formatMirror, warnOfOtherLimit } from "./topic-mirror.ts";
+import { printLosses } from "./topic-losses.ts";
+import { fetchMirrors, formatMirror } from "./topic-mirror.ts";
 import { formatSize } from "./topic-usage.ts";
 
 type Options = ClusterOptions & OutputOptions;
@@ -91,7 +98,8 @@ function registerCreate(topic: Command): void {
       `
 Examples:
   $ ottla topic create orders --partitions 6 --replication-factor 3
-  $ ottla topic create audit --config retention.ms=-1 --config min.insync.replicas=2`,
+  $ ottla topic create audit --config retention.ms=-1 --config min.insync.replicas=2
+  $ ottla topic create clicks --config retention.ms=3d --config retention.bytes=10GiB`,
     )
     .action(async (name: string, options: CreateOptions) => {
       const { partitions, replicationFactor, replicaAssignment: assignment } = options;
@@ -105,11 +113,9 @@ Examples:
       await withAdmin(options, async (admin) => {
         try {
           const { validateOnly } = options;
-          for (const created of await admin.createTopics([wanted], { validateOnly })) {
-            warnOfValues(
-              "topic",
-              Object.entries(wanted.configs).map(([key, value]) => ({ key, value })),
-            );
+          const results = await admin.createTopics([wanted], { validateOnly });
+          for (const { warnings = [], ...created } of results) {
+            for (const text of warnings) note(`warning: ${text}`);
             if (options.output === "json") await writeJson(created);
             else {
               const done = validateOnly ? "could be created" : "created";
@@ -127,7 +133,13 @@ Examples:
 }
 
 function registerList(topic: Command): void {
-  command(topic, "list", "list all topics with their record counts and sizes")
+  command(topic, "list", "list all topics with their record counts and sizes, and their total")
+    .addOption(
+      new Option("--sort <order>", "default: size, the largest first, but name for JSON").choices([
+        "size",
+        "name",
+      ]),
+    )
     .addHelpText(
       "after",
       `
@@ -135,12 +147,15 @@ Examples:
   $ ottla topic list
   $ ottla topic list --output json | jq -r .name`,
     )
-    .action(async (options: Options) => {
+    .action(async (options: Options & { readonly sort?: "size" | "name" }) => {
       const topics = await withAdmin(options, async (admin) => {
         const listed = await admin.listTopics();
         const usageOf = await fetchUsage(admin, listed);
         return listed.map((each) => ({ ...summaryOf(each), ...totalUsage(each, usageOf) }));
       });
+      const { sort = options.output === "json" ? "name" : "size" } = options;
+      if (sort === "size")
+        topics.sort((left, right) => (right.sizeBytes ?? -1) - (left.sizeBytes ?? -1));
       if (options.output === "json") {
         for (const each of topics) await writeJson(each);
         return;
@@ -154,7 +169,18 @@ Examples:
       ]);
       const head = ["Topic", "PartitionCount", "ReplicationFactor", "Records", "Size"];
       await writeLine(formatTable(head, rows));
+      // On standard error, so that a script finds only topics below the heading.
+      note(totalOf(topics));
     });
+}
+
+function totalOf(topics: readonly Usage[]): string {
+  const sum = (key: keyof Usage): number => topics.reduce((all, one) => all + (one[key] ?? 0), 0);
+  const unknown = topics.filter((one) => one.recordsCount === null || one.sizeBytes === null);
+  const figures = `${count(sum("recordsCount"), "record")} and ${formatSize(sum("sizeBytes"))}`;
+  const total = `total: ${count(topics.length, "topic")} with`;
+  if (unknown.length === 0) return `${total} ${figures}`;
+  return `${total} at least ${figures}; the figures of ${count(unknown.length, "topic")} are unknown, because a leader did not answer`;
 }
 
 interface DescribeOptions extends Options {
@@ -237,7 +263,7 @@ function registerAlter(topic: Command): void {
       "after",
       `
 Examples:
-  $ ottla topic alter orders --config retention.ms=86400000
+  $ ottla topic alter orders --config retention.ms=1d
   $ ottla topic alter orders --delete-config retention.ms`,
     )
     .action(async (name: string, options: AlterOptions) => {
@@ -252,18 +278,34 @@ Examples:
       if (changes.length === 0) {
         throw new UsageError("there is nothing to change; give --config or --delete-config");
       }
-      await withAdmin(options, async (admin) => {
-        await admin.alterConfigs([{ type: "topic", name, changes }], { confirm: options.confirm });
-        warnOfValues("topic", changes);
-        await warnOfOtherLimit(admin, name, changes);
-      });
-      if (options.output === "json") await writeJson({ name, altered: changes.length });
-      else await writeLine(`topic ${name} altered`);
+      const [altered] = await withAdmin(options, (admin) =>
+        admin.alterConfigs([{ type: "topic", name, changes }], { confirm: options.confirm }),
+      );
+      const { changedKeys, warnings } = altered!;
+      for (const text of warnings) note(`warning: ${text}`);
+      if (options.output === "json") await writeJson({ name, altered: changedKeys.length });
+      else if (changedKeys.length > 0) await writeLine(`topic ${name} altered`);
+      else await report(nothingToDo(`nothing to do: topic ${name} already has these settings`));
     });
 }
 
+interface RemovalOptions extends Options {
+  readonly dryRun: boolean;
+  readonly id?: string;
+}
+
+function removalCommand(topic: Command, name: string, description: string): Command {
+  return command(topic, name, description)
+    .option("--dry-run", "list what would be lost, and change nothing", false)
+    .option("--id <id>", "refuse unless the topic has this id, which --dry-run shows");
+}
+
 function registerEndHold(topic: Command): void {
-  command(topic, "end-hold", "let retention remove the records that a queue has not finished")
+  removalCommand(
+    topic,
+    "end-hold",
+    "let retention remove the records that a queue has not finished",
+  )
     .argument("<name>")
     .argument("<queue>", "a queue that `ottla topic describe` lists")
     .addHelpText(
@@ -275,8 +317,14 @@ If the topic is in a resource file, add the setting there too.
 Examples:
   $ ottla topic end-hold shop.orders billing.invoicing`,
     )
-    .action(async (name: string, groupId: string, options: Options) => {
-      await withAdmin(options, (admin) => admin.endRetentionHold(name, groupId));
+    .action(async (name: string, groupId: string, options: RemovalOptions) => {
+      await withAdmin(options, async (admin) => {
+        if (options.dryRun) return await printLosses(admin, name, { of: "hold", groupId }, options);
+        if (options.id !== undefined)
+          requireSameTopic((await admin.describeTopics([name]))[0]!, options.id);
+        await admin.endRetentionHold(name, groupId);
+      });
+      if (options.dryRun) return;
       if (options.output === "json") return await writeJson({ name, groupId });
       await writeLine(`queue ${printable(groupId)} no longer holds the retention of topic ${name}`);
       note(`if a resource file has this topic, add the queue to its setting ${EXCLUDED_GROUPS}`);
@@ -316,13 +364,13 @@ Examples:
     });
 }
 
-interface DeleteOptions extends Options {
+interface DeleteOptions extends RemovalOptions {
   readonly internal: boolean;
   readonly ifExists: boolean;
 }
 
 function registerDelete(topic: Command): void {
-  command(topic, "delete", "delete topics and all their records, including scheduled ones")
+  removalCommand(topic, "delete", "delete topics with their records, schedules and groups' offsets")
     .argument("<names...>")
     .option("--if-exists", "succeed if the topic does not exist", false)
     .option(
@@ -334,15 +382,22 @@ function registerDelete(topic: Command): void {
       "after",
       `
 Examples:
+  $ ottla topic delete orders --dry-run
   $ ottla topic delete orders
   $ ottla topic delete old-1 old-2 --if-exists`,
     )
     .action(async (names: readonly string[], options: DeleteOptions) => {
+      if (options.id !== undefined && names.length > 1)
+        throw new UsageError("--id belongs to one topic; name only that one");
       await withAdmin(options, async (admin) => {
         for (const name of names) {
           let deleted = true;
           try {
-            await admin.deleteTopics([name], { internal: options.internal });
+            if (options.dryRun) {
+              await printLosses(admin, name, { of: "topic" }, options);
+              continue;
+            }
+            await deleteTopic(admin, name, options);
           } catch (thrown) {
             const unknown = toOttlaError(thrown).code === "UNKNOWN_TOPIC_OR_PARTITION";
             if (!unknown || !options.ifExists) throw thrown;
@@ -353,6 +408,14 @@ Examples:
         }
       });
     });
+}
+
+async function deleteTopic(admin: Admin, name: string, { id, internal }: DeleteOptions) {
+  if (id === undefined) return await admin.deleteTopics([name], { internal });
+  requireSameTopic((await admin.describeTopics([name]))[0]!, id);
+  await admin.deleteTopics([{ id }], { internal }).catch((thrown: unknown) => {
+    throw toOttlaError(thrown).code === "UNKNOWN_TOPIC_ID" ? replacedError(name, id) : thrown;
+  });
 }
 
 interface DeleteRecordsOptions extends Options {
@@ -375,13 +438,16 @@ Examples:
     )
     .action(async (name: string, options: DeleteRecordsOptions) => {
       const deletions = options.before.map((text) => ({ topic: name, ...recordsBefore(text) }));
-      const results = await withAdmin(options, (admin) => admin.deleteRecords(deletions));
-      if (options.output === "json") {
-        for (const result of results) await writeJson(result);
-        return;
-      }
-      const rows = results.map((each) => [each.topic, each.partition, each.lowWatermark]);
-      await writeLine(formatTable(["Topic", "Partition", "LowWatermark"], rows));
+      const result = await withAdmin(options, async (admin) => {
+        const [described] = await admin.describeTopics([name]);
+        return await deleteInEach(admin, described!, deletions);
+      });
+      const rows = result.deleted.map((each) => [each.topic, each.partition, each.lowWatermark]);
+      if (options.output === "json") for (const each of result.deleted) await writeJson(each);
+      else if (rows.length > 0)
+        await writeLine(formatTable(["Topic", "Partition", "LowWatermark"], rows));
+      const error = deletionError(result);
+      if (error !== undefined) throw error;
     });
 }
 
@@ -466,12 +532,19 @@ async function printDescription(
     ];
   });
   await writeLine(formatTable([...head, "Start", "End", "Records", ...sizes], rows));
+  const silent = topic.partitions.filter(
+    ({ leader, partition }) => leader >= 0 && usageOf(name, partition).highWatermark === null,
+  );
+  if (silent.length > 0)
+    note(
+      `warning: the leader of ${count(silent.length, "partition")} of ${name} did not answer, so Leader and Isr may be out of date`,
+    );
   if (options.configs) {
     const settings = entries.map(({ key, value, source, hasEffect }) => [
       key,
       value,
       source,
-      hasEffect ? "" : "no effect yet",
+      hasEffect ? (withUnit(key, value) === value ? "" : withUnit(key, value)) : "no effect yet",
     ]);
     await writeLine(formatTable(["Key", "Value", "Source", ""], settings));
   }

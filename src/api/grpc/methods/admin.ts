@@ -1,5 +1,6 @@
 /** The unary methods of the Admin service. */
 
+import { plainValue } from "../../../core/config/units.ts";
 import type { ConfigOperation, QuorumDescription } from "../../../core/metadata/commands.ts";
 import { configuredGroups } from "../../../core/metadata/group-configs.ts";
 import type { ConfigResourceType } from "../../../core/metadata/records.ts";
@@ -32,6 +33,7 @@ import { REASSIGNMENT_HANDLERS } from "./reassignment-admin.ts";
 import { RESTORE_HANDLERS } from "./restore-admin.ts";
 import { SCHEDULE_HANDLERS } from "./schedules.ts";
 import { SECURITY_HANDLERS } from "./security-admin.ts";
+import { type Given, mirrorWarnings, settingsAnswer } from "./setting-answers.ts";
 import { TOPIC_LIMIT_HANDLERS } from "./topic-limits.ts";
 import { VOTER_HANDLERS } from "./voter-admin.ts";
 
@@ -159,7 +161,9 @@ async function createTopics(
     partitionsCount: topic.partitions,
     replicationFactor: topic.replicationFactor,
     assignment: assignment(topic.assignment),
-    configs: topic.configs,
+    configs: Object.fromEntries(
+      Object.entries(topic.configs).map(([key, value]) => [key, plainValue("topic", key, value)]),
+    ),
   }));
   const reply = await broker.controller(
     "create-topics",
@@ -167,10 +171,14 @@ async function createTopics(
     timeoutMs,
   );
   return {
-    topics: reply.topics.map((topic) => ({
+    topics: reply.topics.map((topic, index) => ({
       name: topic.name,
       id: topic.topicId,
-      error: errorMessage(topic.error),
+      ...settingsAnswer(
+        "topic",
+        new Map(Object.entries(request.topics[index]?.configs ?? {})),
+        topic.error,
+      ),
       partitions: Math.max(0, topic.partitionsCount),
       replicationFactor: Math.max(0, topic.replicationFactor),
     })),
@@ -186,9 +194,10 @@ async function deleteTopics(
   request: In.DeleteTopicsRequest,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.DeleteTopicsResponse> {
-  const topics = checkCount("topics", request.topics).map((name) => ({
-    name: checkName("topics", name),
-  }));
+  const topics = checkCount("topics", [
+    ...request.topics.map((name) => ({ name: checkName("topics", name) })),
+    ...request.topicIds.map((id) => ({ topicId: checkName("topic_ids", id) })),
+  ]);
   const reply = await broker.controller(
     "delete-topics",
     { topics, internal: request.internal },
@@ -306,21 +315,39 @@ async function alterConfigs(
   request: In.IncrementalAlterConfigsRequest,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.IncrementalAlterConfigsResponse> {
-  const resources = checkCount("resources", request.resources).map((resource) => {
+  const written = checkCount("resources", request.resources).map((resource) => {
     const named = resourceOf(resource.resource);
     const operations = checkCount("operations", resource.operations).map(configOperation);
     return { ...named, operations: withoutSecrets(named.resource, operations) };
   });
+  const resources = written.map(({ operations, ...named }) => ({
+    ...named,
+    operations: operations.map((each) => ({
+      ...each,
+      value: each.value && plainValue(named.resource, each.key, each.value),
+    })),
+  }));
   const reply = await broker.controller(
     "alter-configs",
     { resources, validateOnly: request.validateOnly, isUnconfirmed: !request.confirm },
     timeoutMs,
   );
   return {
-    resources: reply.resources.map((altered) => ({
-      resource: resourceMessage(altered),
-      error: errorMessage(altered.error),
-    })),
+    resources: reply.resources.map((altered, index) => {
+      const { name, resource, unchangedKeys = [] } = altered;
+      const given: Given = new Map(
+        written[index]?.operations.map(({ key, value }) => [key, value]),
+      );
+      const { error, warnings } = settingsAnswer(resource, given, altered.error);
+      const ofMirror =
+        resource === "topic" && error === null ? mirrorWarnings(broker, name, given) : [];
+      return {
+        resource: resourceMessage(altered),
+        error,
+        unchangedKeys,
+        warnings: [...warnings, ...ofMirror],
+      };
+    }),
   };
 }
 
@@ -400,6 +427,7 @@ async function deleteRecords(
     topic: checkName("partitions.topic", item.topic),
     partition: item.partition,
     beforeOffset: checkNumber("partitions.before_offset", item.beforeOffset, NONE),
+    topicId: item.topicId,
   }));
   const asked = request.timeoutMs;
   const results = await broker.deleteRecords(

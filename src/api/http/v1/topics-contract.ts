@@ -1,10 +1,13 @@
 /** The requests and responses of `/api/v1` for topics and settings. */
 import { z } from "zod";
+import { OUTCOMES } from "../../../core/model/outcome.ts";
+import { LOSS_KINDS } from "../../services/inspect/loss-kinds.ts";
 import { brokerIds, flag, int, int32, page, paging, search, whole } from "./contract.ts";
 
 export const Setting = z.object({
   key: z.string(),
   value: z.string(),
+  valueWithUnit: z.string().describe("The same value, such as 7d or 1GiB if it has a unit"),
   source: z.string().describe("DYNAMIC_TOPIC_CONFIG, STATIC_BROKER_CONFIG, DEFAULT_CONFIG, ..."),
   overridden: z.boolean().describe("Set on this topic or broker"),
   defaultValue: z.string().nullable().describe("The built-in default, if there is one"),
@@ -15,14 +18,35 @@ export const Setting = z.object({
 });
 export type Setting = z.infer<typeof Setting>;
 
-/** `GET` and `PATCH /api/v1/topics/{topic}/configs`, `GET /api/v1/brokers/{id}/configs` */
+/** `GET /api/v1/topics/{topic}/configs`, `GET /api/v1/brokers/{id}/configs` */
 export const Settings = z.object({ configs: z.array(Setting) });
 export type Settings = z.infer<typeof Settings>;
 
-const settingValue = z.union([z.string(), z.number(), z.boolean()]);
+/** `PATCH /api/v1/topics/{topic}/configs` */
+export const ChangedSettings = Settings.extend({
+  outcome: z.enum(OUTCOMES).describe("nothing if every setting was already stored like this"),
+  changedKeys: z.array(z.string()),
+});
+export type ChangedSettings = z.infer<typeof ChangedSettings>;
+
+const settingValue = z
+  .union([z.string(), z.number(), z.boolean()])
+  .describe("A duration or a size may have a unit, such as 7d or 1GiB");
+
+const shownId = z
+  .string()
+  .min(1)
+  .max(64)
+  .describe("Refuses a topic with another id as PREVIEW_OUTDATED");
+const shownKinds = z
+  .string()
+  .transform((text) => text.split(",").filter((kind) => kind !== ""))
+  .pipe(z.array(z.enum(LOSS_KINDS)))
+  .describe("The kinds of loss that were shown, with commas. Another kind is PREVIEW_OUTDATED");
 
 /** `PATCH /api/v1/topics/{topic}/configs` */
 export const SettingsChange = z.strictObject({
+  id: shownId.optional(),
   configs: z.record(z.string(), settingValue.nullable()).describe("Null restores the default"),
   validateOnly: z.boolean().optional(),
   confirm: z.boolean().optional().describe("Accepts the loss that CONFIRMATION_REQUIRED names"),
@@ -76,7 +100,45 @@ export const RetentionHold = z.object({
 export type RetentionHold = z.infer<typeof RetentionHold>;
 
 /** `DELETE /api/v1/topics/{topic}/holds` */
-export const EndHoldQuery = z.strictObject({ groupId: z.string().min(1) });
+export const EndHoldQuery = z.strictObject({
+  groupId: z.string().min(1),
+  id: shownId.optional(),
+  shown: shownKinds.optional(),
+});
+
+/** `DELETE /api/v1/topics/{topic}` */
+export const DeleteTopicQuery = EndHoldQuery.omit({ groupId: true });
+
+/** `GET /api/v1/topics/{topic}/losses` */
+export const LossesQuery = z.strictObject({
+  of: z.enum(["topic", "records", "hold"]).default("topic").describe("What would be removed"),
+  groupId: z.string().min(1).optional().describe("The queue, with of=hold"),
+  id: shownId.optional(),
+});
+
+const ends = z.array(
+  z.strictObject({
+    partition: int32,
+    before: int.min(0).nullable().describe("The high watermark; null if the leader did not answer"),
+  }),
+);
+
+export const Losses = z.object({
+  id: z.string(),
+  partitions: ends,
+  losses: z.array(
+    z.object({
+      kind: z.enum(LOSS_KINDS),
+      isKnown: z.boolean().describe("False if it could not be read, or a missing right hides it"),
+      sentence: z.string(),
+    }),
+  ),
+});
+export type Losses = z.infer<typeof Losses>;
+
+/** `POST /api/v1/topics/{topic}/empty` takes these fields of the preview. */
+export const Emptying = z.strictObject({ id: shownId, partitions: ends.min(1) });
+export type Emptying = z.infer<typeof Emptying>;
 
 /** `GET /api/v1/topics/{topic}` */
 export const Topic = z.object({
@@ -87,6 +149,9 @@ export const Topic = z.object({
   replicationFactor: int,
   underReplicatedPartitions: int,
   offlinePartitions: int,
+  unansweredPartitions: int.describe(
+    "They have a leader, but it or an in-sync replica did not answer",
+  ),
   cleanupPolicy: z.string(),
   minInSyncReplicas: int,
   records: int.nullable().describe("Sum of the offset ranges; null if a leader did not answer"),
@@ -131,6 +196,7 @@ export const Partition = z.object({
   isr: brokerIds,
   elr: brokerIds,
   offlineReplicas: brokerIds,
+  unansweredReplicas: brokerIds.describe("In the ISR by the metadata, but they did not answer"),
   logStartOffset: int.nullable().describe("Null if the leader did not answer"),
   highWatermark: int.nullable(),
   sizeBytes: int.nullable().describe("Of the leader's replica"),
@@ -145,6 +211,7 @@ export type PartitionPage = z.infer<typeof PartitionPage>;
 
 /** `POST /api/v1/topics/{topic}/partitions`, which answers 204. */
 export const NewPartitions = z.strictObject({
+  id: shownId.optional(),
   partitions: int32.min(1).describe("The new total"),
   validateOnly: z.boolean().optional(),
   confirm: z.boolean().optional().describe("Accepts the loss that CONFIRMATION_REQUIRED names"),
@@ -163,3 +230,10 @@ export const DeletedRecords = z.object({
   partitions: z.array(z.object({ partition: int, logStartOffset: int })),
 });
 export type DeletedRecords = z.infer<typeof DeletedRecords>;
+
+export const Emptied = DeletedRecords.extend({
+  outcome: z.enum(OUTCOMES),
+  message: z.string(),
+  failed: z.array(z.object({ partition: int, message: z.string() })),
+});
+export type Emptied = z.infer<typeof Emptied>;

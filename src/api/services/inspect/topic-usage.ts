@@ -1,7 +1,12 @@
 /** Offsets, record counts and sizes of topics, as far as the brokers report them in time. */
 
 import { keyOf, logOffsets, type MetadataOf } from "../../../client/admin/log-offsets.ts";
-import type { Admin, RetentionHold, TopicDescription } from "../../../client/index.ts";
+import type {
+  Admin,
+  PartitionDescription,
+  RetentionHold,
+  TopicDescription,
+} from "../../../client/index.ts";
 
 /** Null means unknown: the leader did not answer, or its release does not report sizes. */
 export interface Usage {
@@ -112,4 +117,15 @@ export function holdUsage(hold: RetentionHold, usageOf: UsageOf): HoldUsage {
     records += Math.max(0, highWatermark - Math.max(offset, logStartOffset ?? 0));
   }
   return { groupId, holdMs, isUnlimited, records };
+}
+
+/** Without a controller, the metadata keeps dead brokers in the ISR. `usage` must come from the followers too. */
+export function unansweredReplicas(
+  { isr, leader }: Pick<PartitionDescription, "isr" | "leader">,
+  { highWatermark, replicas }: PartitionUsage,
+): number[] {
+  if (leader < 0) return [];
+  return isr.filter((id) =>
+    id === leader ? highWatermark === null : !replicas.some(({ brokerId }) => brokerId === id),
+  );
 }

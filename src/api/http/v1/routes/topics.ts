@@ -1,30 +1,28 @@
 /** The routes that administer topics. */
 
 import type { RetentionHold, TopicDescription } from "../../../../client/index.ts";
+import { plainValue } from "../../../../core/config/units.ts";
 import { resolveConfig } from "../../../../core/config/values.ts";
 import { type MetadataImage, topicByName } from "../../../../core/metadata/image.ts";
-import {
-  configuredMinIsr,
-  mayHold,
-  topicSources,
-} from "../../../../core/metadata/image-configs.ts";
+import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
 import { isReadOnly } from "../../../../core/metadata/mirrors.ts";
 import { remoteLogOf } from "../../../../core/metadata/remote-logs.ts";
 import { mirrorsAmong } from "../../../services/gateway/cluster-facts.ts";
-import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
 import { tally } from "../../../services/inspect/cluster-tally.ts";
-import { fetchUsage, holdUsage, totalUsage } from "../../../services/inspect/topic-usage.ts";
-import { invalid } from "../../errors.ts";
-import type { Exchange } from "../../exchange.ts";
+import { requireSameTopic } from "../../../services/inspect/topic-losses.ts";
+import {
+  fetchUsage,
+  holdUsage,
+  totalUsage,
+  unansweredReplicas,
+} from "../../../services/inspect/topic-usage.ts";
 import { PageQuery } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
 import {
+  ChangedSettings,
   CreatedTopic,
-  DeletedRecords,
-  DeleteRecordsQuery,
-  EndHoldQuery,
   NewPartitions,
   NewTopic,
   PartitionPage,
@@ -34,11 +32,9 @@ import {
   TopicPage,
   TopicsQuery,
 } from "../topics-contract.ts";
+import { applied } from "./applied.ts";
 import { settingsOf } from "./settings.ts";
-
-/** How long a change may take to reach this broker's metadata before the response leaves anyway. */
-const APPLIED_MS = 1_000;
-const POLL_MS = 5;
+import { TOPIC_DELETION_ROUTES } from "./topic-deletion.ts";
 
 export const TOPIC_ROUTES: readonly Route[] = [
   route({
@@ -76,7 +72,9 @@ export const TOPIC_ROUTES: readonly Route[] = [
         admin.createTopics([topic], { validateOnly }),
       );
       if (!validateOnly) await applied(exchange, (image) => image.topicIds.has(topic.name));
-      return created as CreatedTopic;
+      const { warnings = [], ...rest } = created!;
+      for (const text of warnings) exchange.warn(text);
+      return rest;
     },
   }),
   route({
@@ -92,33 +90,6 @@ export const TOPIC_ROUTES: readonly Route[] = [
       const mayAsk = broker.allows("describe-configs", "topic", name);
       const holds = mayAsk ? await broker.forListing().describeRetentionHolds([name]) : [];
       return (await summaries(call, [name], holds))[0] as Topic;
-    },
-  }),
-  route({
-    method: "DELETE",
-    path: "/topics/{topic}/holds",
-    api: "admin",
-    name: "endRetentionHold",
-    summary: "End a queue's retention hold, so that retention removes its unfinished jobs too",
-    query: EndHoldQuery,
-    handle: async ({ exchange, gateway, params, query: { groupId } }) => {
-      const { name } = await gateway.topic(exchange.caller, params.topic);
-      await gateway.withLocalAdmin(exchange.caller, (admin) =>
-        admin.endRetentionHold(name, groupId),
-      );
-      await applied(exchange, (image) => !mayHold(image, name, groupId));
-    },
-  }),
-  route({
-    method: "DELETE",
-    path: "/topics/{topic}",
-    api: "admin",
-    name: "deleteTopic",
-    summary: "Delete a topic and its records",
-    handle: async ({ exchange, gateway, params }) => {
-      const { id, name } = await gateway.topic(exchange.caller, params.topic);
-      await gateway.withLocalAdmin(exchange.caller, (admin) => admin.deleteTopics([name]));
-      await applied(exchange, (image) => !image.topics.has(id));
     },
   }),
   route({
@@ -138,14 +109,13 @@ export const TOPIC_ROUTES: readonly Route[] = [
         fetchUsage(admin, [{ ...topic, partitions: shown }], { followers: true }),
       );
       const partitions = shown.map(({ lastKnownElr: _lastKnownElr, ...each }) => {
-        const { highWatermark, logStartOffset, replicas, sizeBytes } = usageOf(
-          name,
-          each.partition,
-        );
+        const usage = usageOf(name, each.partition);
+        const { highWatermark, logStartOffset, replicas, sizeBytes } = usage;
         const leader = each.leader < 0 ? null : each.leader;
         return {
           ...each,
           leader,
+          unansweredReplicas: unansweredReplicas(each, usage),
           logStartOffset,
           highWatermark,
           sizeBytes,
@@ -163,8 +133,11 @@ export const TOPIC_ROUTES: readonly Route[] = [
     name: "createPartitions",
     summary: "Add partitions. Keys then map to other partitions than before",
     body: NewPartitions,
-    handle: async ({ body: { confirm, partitions, validateOnly }, exchange, gateway, params }) => {
-      const { name: topic } = await gateway.topic(exchange.caller, params.topic);
+    handle: async ({ body, exchange, gateway, params }) => {
+      const { confirm, id, partitions, validateOnly } = body;
+      const found = await gateway.topic(exchange.caller, params.topic);
+      requireSameTopic(found, id);
+      const topic = found.name;
       await gateway.withLocalAdmin(exchange.caller, (admin) =>
         admin.createPartitions({ topic, partitions }, { confirm, validateOnly }),
       );
@@ -194,9 +167,11 @@ export const TOPIC_ROUTES: readonly Route[] = [
     name: "alterTopicConfigs",
     summary: "Change the named settings of a topic",
     body: SettingsChange,
-    response: Settings,
-    handle: async ({ body: { configs, confirm, validateOnly }, exchange, gateway, params }) => {
-      const { name } = await gateway.topic(exchange.caller, params.topic);
+    response: ChangedSettings,
+    handle: async ({ body: { configs, confirm, id, validateOnly }, exchange, gateway, params }) => {
+      const found = await gateway.topic(exchange.caller, params.topic);
+      requireSameTopic(found, id);
+      const { name } = found;
       const resource = { type: "topic", name } as const;
       const entries = Object.entries(configs);
       const changes = entries.map(([key, value]) =>
@@ -206,44 +181,25 @@ export const TOPIC_ROUTES: readonly Route[] = [
       );
       const isApplied = (image: MetadataImage): boolean => {
         const own = topicSources(image, name, new Map()).topic;
-        return entries.every(([key, value]) => own?.get(key)?.trim() === value?.toString().trim());
+        return entries.every(([key, value]) => {
+          const wanted = value === null ? undefined : plainValue("topic", key, String(value));
+          return own?.get(key)?.trim() === wanted?.trim();
+        });
       };
       return gateway.withLocalAdmin(exchange.caller, async (admin) => {
-        await admin.alterConfigs([{ ...resource, changes }], { confirm, validateOnly });
+        const [altered] = await admin.alterConfigs([{ ...resource, changes }], {
+          confirm,
+          validateOnly,
+        });
+        const { changedKeys, warnings } = altered!;
+        for (const text of warnings) exchange.warn(text);
         if (!validateOnly) await applied(exchange, isApplied);
-        return settingsOf(admin, resource);
+        const outcome = changedKeys.length === 0 ? ("nothing" as const) : ("done" as const);
+        return { ...(await settingsOf(admin, resource)), outcome, changedKeys };
       });
     },
   }),
-  route({
-    method: "DELETE",
-    path: "/topics/{topic}/records",
-    api: "admin",
-    name: "deleteRecords",
-    summary: "Delete the records below an offset",
-    query: DeleteRecordsQuery,
-    response: DeletedRecords,
-    handle: async ({ exchange: { caller }, gateway, params, query: { before, partition } }) => {
-      const { name: topic, partitions } = await gateway.topic(caller, params.topic);
-      if (partition === undefined && before !== "end") {
-        throw invalid("partition", undefined, "an offset belongs to one partition, so name it");
-      }
-      if (partition !== undefined && partition >= partitions.length) {
-        throw noSuchPartition(topic, partition, partitions.length);
-      }
-      const beforeOffset = before === "end" ? "high-watermark" : before;
-      const numbers = partition === undefined ? [...partitions.keys()] : [partition];
-      const deleted = await gateway.withAdmin(caller, (admin) =>
-        admin.deleteRecords(numbers.map((each) => ({ topic, partition: each, beforeOffset }))),
-      );
-      return {
-        partitions: deleted.map((each) => ({
-          partition: each.partition,
-          logStartOffset: each.lowWatermark,
-        })),
-      };
-    },
-  }),
+  ...TOPIC_DELETION_ROUTES,
 ];
 
 function describe({ exchange, gateway }: Call<never>, names: readonly string[]) {
@@ -258,7 +214,9 @@ async function summaries(
 ): Promise<readonly Topic[]> {
   const { broker, caller, context } = call.exchange;
   const topics = await describe(call, names);
-  const usageOf = await call.gateway.withAdmin(caller, (admin) => fetchUsage(admin, topics));
+  const usageOf = await call.gateway.withAdmin(caller, (admin) =>
+    fetchUsage(admin, topics, { followers: true }),
+  );
   const image = broker.image();
   const nowMs = call.exchange.context.ports.clock.wallMs();
   const mirrors = new Map(
@@ -277,6 +235,9 @@ async function summaries(
       replicationFactor: partitions[0]?.replicas.length ?? 0,
       underReplicatedPartitions: underReplicatedCount,
       offlinePartitions: offlineCount,
+      unansweredPartitions: partitions.filter(
+        (each) => unansweredReplicas(each, usageOf(name, each.partition)).length > 0,
+      ).length,
       cleanupPolicy: resolveConfig("topic", "cleanup.policy", sources).value ?? "",
       minInSyncReplicas: configuredMinIsr(image, name),
       records: recordsCount,
@@ -287,18 +248,6 @@ async function summaries(
       ...(holds.length > 0 && { retentionHolds: holds.map((hold) => holdUsage(hold, usageOf)) }),
     };
   });
-}
-
-/** Waits until this broker's metadata has a change, so that the client's next request sees it. */
-async function applied(
-  exchange: Exchange,
-  holds: (image: MetadataImage) => boolean,
-): Promise<void> {
-  const { clock, timers } = exchange.context.ports;
-  const deadlineMs = clock.monotonicMs() + APPLIED_MS;
-  while (!holds(exchange.broker.image()) && clock.monotonicMs() < deadlineMs) {
-    await timers.sleep(POLL_MS);
-  }
 }
 
 function remoteSizeOf(

@@ -1,5 +1,6 @@
 /** The settings of a topic or a broker. Those that differ from the default come first. */
 import type { VNode } from "preact";
+import { measureOf, parseQuantity } from "../../src/core/base/quantities.ts";
 import type { Setting } from "../lib/contract.ts";
 import { duration, printable, size } from "../lib/format.ts";
 import { hrefWith, param, setParams } from "../lib/router.ts";
@@ -20,12 +21,16 @@ const SOURCES: Readonly<Record<string, string>> = {
 const isChanged = ({ source }: Setting): boolean => source !== "DEFAULT_CONFIG";
 const editHref = ({ key }: Setting): string => hrefWith({ dialog: "setting", item: key });
 
-/** A number of milliseconds or bytes in larger units. */
+const LONGEST = 2n ** 63n - 1n;
+
+/** A duration or a size in words, such as "7 ms". Undefined for any other value. */
 export function readable(key: string, value: string): string | undefined {
-  const amount = Number(value);
-  if (!Number.isSafeInteger(amount) || amount < 1000) return undefined;
-  if (key.endsWith(".ms")) return duration(amount);
-  return key.endsWith(".bytes") ? size(amount) : undefined;
+  const measure = measureOf(key);
+  const amount = measure === "count" ? undefined : parseQuantity(value, measure);
+  if (amount === undefined) return undefined;
+  if (amount === LONGEST || (amount === -1n && /retention\.\w+$/.test(key))) return "unlimited";
+  if (amount < 0n) return undefined;
+  return (measure === "ms" ? duration : size)(Number(amount));
 }
 
 const COLUMNS: readonly Column<Setting>[] = [

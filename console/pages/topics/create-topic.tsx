@@ -9,10 +9,12 @@ import type { CreatedTopic, NewTopic, Settings } from "../../lib/contract.ts";
 import { duration } from "../../lib/format.ts";
 import { parsePairs } from "../../lib/pairs.ts";
 import { useResource } from "../../lib/resource.ts";
+import { done, type Result } from "../../lib/results.ts";
 import { useRights } from "../../lib/rights.ts";
 import { navigate, param, topicHref } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
+import { readable } from "../settings.tsx";
 
 const HOUR_MS = 3_600_000;
 const RETENTIONS_MS = [...[1, 6, 24, 72, 168, 720, 8760].map((hours) => hours * HOUR_MS), -1];
@@ -60,8 +62,12 @@ export function CreateTopic(): VNode {
   const defaults = useDefaults();
   const pairs = parsePairs(settings);
   const typedRetention = pairs.some(([key]) => key === "retention.ms");
+  const meanings = pairs.flatMap(([key, value]) => {
+    const meaning = readable(key, value ?? "");
+    return meaning === undefined ? [] : `${key} is ${meaning}.`;
+  });
   if (retention !== "" && !typedRetention) pairs.unshift(["retention.ms", retention]);
-  async function run(): Promise<string> {
+  async function run(): Promise<Result> {
     const bare = pairs.find(([, value]) => value === null);
     if (bare) throw new Error(`The setting "${bare[0]}" has no value. Write it as name=value.`);
     const topic: NewTopic = {
@@ -71,7 +77,7 @@ export function CreateTopic(): VNode {
       configs: Object.fromEntries(pairs.map(([key, value]) => [key, value?.trim() ?? ""])),
     };
     await send("POST", "/topics", topic);
-    return `Created topic ${name}.`;
+    return done(`Created topic ${name}.`);
   }
   const command = ottla("topic create", [name || "NAME"], {
     partitions: partitions || undefined,
@@ -132,7 +138,9 @@ export function CreateTopic(): VNode {
         placeholder="cleanup.policy=compact"
         value={settings}
         onChange={setSettings}
-        hint="Optional. One name=value per line."
+        hint={
+          meanings.join(" ") || "Optional. One name=value per line, such as retention.bytes=1GiB."
+        }
       />
     </ActionDialog>
   );

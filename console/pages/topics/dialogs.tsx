@@ -1,95 +1,32 @@
 /** The dialogs that change a topic. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { EXPECTED, measureOf, parseQuantity, withUnit } from "../../../src/core/base/quantities.ts";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { NewPartitions, Setting, SettingsChange, Topic } from "../../lib/contract.ts";
+import type {
+  ChangedSettings,
+  NewPartitions,
+  Setting,
+  SettingsChange,
+  Topic,
+} from "../../lib/contract.ts";
 import { count } from "../../lib/format.ts";
-import { href, navigate, topicHref } from "../../lib/router.ts";
-import { ActionDialog, Dialog } from "../../ui/dialog.tsx";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
+import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { readable } from "../settings.tsx";
 
-export function DeleteTopic({ topic: { name, records } }: { topic: Topic }): VNode {
-  const [typed, setTyped] = useState("");
-  async function run(): Promise<string> {
-    await send("DELETE", path`/topics/${name}`);
-    return `Deleted topic ${name}.`;
-  }
-  return (
-    <ActionDialog
-      title={`Delete ${name}`}
-      action="Delete topic"
-      danger
-      disabled={typed !== name}
-      command={ottla("topic delete", [name])}
-      run={run}
-      onDone={() => navigate(href(["topics"]), { replace: true })}
-    >
-      <Notice tone="bad">
-        This deletes the topic and{" "}
-        {records === null ? "all its records" : `its ${count(records, "record")}`} from every
-        broker. It cannot be undone.
-      </Notice>
-      <TextField label="Type the topic's name to confirm" value={typed} onChange={setTyped} />
-    </ActionDialog>
-  );
-}
-
-export function EmptyTopic(props: { topic: Topic; onEmptied: () => void }): VNode {
-  const { cleanupPolicy, name, partitions, records } = props.topic;
-  const [typed, setTyped] = useState("");
-  const title = `Empty ${name}`;
-  if (!cleanupPolicy.includes("delete")) {
-    return (
-      <Dialog title={title}>
-        <p class="dialog-body">
-          Records cannot be deleted from a topic that is only compacted. First set{" "}
-          <a href={topicHref(name, "settings", { dialog: "setting", item: "cleanup.policy" })}>
-            cleanup.policy
-          </a>{" "}
-          to <code>compact,delete</code>, which also turns retention on.
-        </p>
-      </Dialog>
-    );
-  }
-  async function run(): Promise<string> {
-    await send("DELETE", path`/topics/${name}/records?before=end`);
-    props.onEmptied();
-    return `Emptied topic ${name}.`;
-  }
-  // The shell expands the braces to one option for each partition.
-  const command = ottla("topic delete-records", [name], { before: "0:end" }).replace(
-    "--before 0:end",
-    (first) => (partitions === 1 ? first : `--before={0..${partitions - 1}}:end`),
-  );
-  return (
-    <ActionDialog
-      title={title}
-      action="Empty topic"
-      danger
-      disabled={typed !== name}
-      command={command}
-      run={run}
-    >
-      <Notice tone="bad">
-        This deletes {records === null ? "all records" : count(records, "record")}. It cannot be
-        undone. The topic and its settings stay, and new records continue at the next offsets.
-      </Notice>
-      <TextField label="Type the topic's name to confirm" value={typed} onChange={setTyped} />
-    </ActionDialog>
-  );
-}
-
-export function AddPartitions({ topic: { name, partitions } }: { topic: Topic }): VNode {
+export function AddPartitions({ topic: { id, name, partitions } }: { topic: Topic }): VNode {
   const [total, setTotal] = useState(String(partitions + 1));
-  async function run(confirm: boolean): Promise<string> {
+  async function run(confirm: boolean): Promise<Result> {
     await send("POST", path`/topics/${name}/partitions`, {
+      id,
       confirm,
       partitions: Number(total),
     } satisfies NewPartitions);
-    return `${name} has ${count(Number(total), "partition")}.`;
+    return done(`${name} has ${count(Number(total), "partition")}.`);
   }
   return (
     <ActionDialog
@@ -114,18 +51,44 @@ export function AddPartitions({ topic: { name, partitions } }: { topic: Topic })
   );
 }
 
-export function EditSetting({ topic, setting }: { topic: string; setting: Setting }): VNode {
-  const { key } = setting;
-  const [value, setValue] = useState(setting.value);
+/** What the broker will make of a value, or else what it expects. */
+function meaningOf(key: string, value: string): string {
+  const measure = measureOf(key);
+  if (measure === "count") return "\u00a0";
+  if (parseQuantity(value, measure) === undefined) return `Write ${EXPECTED[measure]}.`;
+  const example = measure === "ms" ? "7d or 1h30m" : "1GiB or 500MB";
+  const meaning = readable(key, value)?.replace(/.+/, "This is $&. ") ?? "";
+  return `${meaning}You can write units, such as ${example}.`;
+}
+
+export function EditSetting({ topic, setting }: { topic: Topic; setting: Setting }): VNode {
+  const { key, overridden } = setting;
+  const [value, setValue] = useState(withUnit(key, setting.value));
   const [reset, setReset] = useState(false);
-  async function run(confirm: boolean): Promise<string> {
-    const change: SettingsChange = { configs: { [key]: reset ? null : value }, confirm };
-    await send("PATCH", path`/topics/${topic}/configs`, change);
-    return reset ? `Restored the default of ${key}.` : `Changed ${key}.`;
+  const [pins, setPins] = useState(false);
+  const plain = String(parseQuantity(value, measureOf(key)) ?? value.trim());
+  // Storing an inherited value is a change: a retention that was set no longer waits for unread records.
+  const repeatsDefault = !overridden && plain === setting.value;
+  async function run(confirm: boolean): Promise<Result> {
+    const now = readable(key, value) ?? JSON.stringify(value);
+    if (repeatsDefault && !pins) return nothingToDo(`${key} is already ${now}.`);
+    const change: SettingsChange = {
+      id: topic.id,
+      configs: { [key]: reset ? null : value },
+      confirm,
+    };
+    const { outcome } = await send<ChangedSettings>(
+      "PATCH",
+      path`/topics/${topic.name}/configs`,
+      change,
+    );
+    if (outcome === "nothing")
+      return nothingToDo(reset ? `${key} already has its default.` : `${key} is already ${now}.`);
+    return done(reset ? `Restored the default of ${key}.` : `Changed ${key} to ${now}.`);
   }
   const command = ottla(
     "topic alter",
-    [topic],
+    [topic.name],
     reset ? { "delete-config": key } : { config: `${key}=${value}` },
   );
   return (
@@ -137,10 +100,15 @@ export function EditSetting({ topic, setting }: { topic: string; setting: Settin
         disabled={reset}
         value={value}
         onChange={setValue}
-        hint={readable(key, value) ?? "\u00a0"}
+        hint={reset ? "\u00a0" : meaningOf(key, value)}
       />
-      {setting.overridden && (
-        <Checkbox label="Restore the default" value={reset} onChange={setReset} />
+      {overridden && <Checkbox label="Restore the default" value={reset} onChange={setReset} />}
+      {repeatsDefault && (
+        <Checkbox
+          label="Store it on this topic, in place of the default"
+          value={pins}
+          onChange={setPins}
+        />
       )}
     </ActionDialog>
   );

@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import type { Mirror, Topic } from "../../lib/contract.ts";
 import { duration, number, printable } from "../../lib/format.ts";
+import { needs } from "../../lib/rights.ts";
 import { Badge, Notice } from "../../ui/status.tsx";
 import type { Column } from "../../ui/table.tsx";
 
@@ -71,7 +72,12 @@ export function MirrorNotice({ topic }: { topic: Topic }): VNode {
     <Notice tone={tone}>
       <strong>{label}.</strong>{" "}
       {mirror === null ? (
-        "This topic takes no writes. Write to the primary cluster instead."
+        <>
+          This topic takes no writes. Write to the primary cluster instead.
+          {topic.mirror === null && (
+            <p>Its mirror's state is hidden. {needs("describe", "cluster")}</p>
+          )}
+        </>
       ) : (
         <>
           This topic is a read-only mirror from cluster{" "}

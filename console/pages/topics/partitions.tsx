@@ -4,21 +4,21 @@ import { ottla } from "../../lib/cluster.ts";
 import type { Partition, PartitionPage, Topic } from "../../lib/contract.ts";
 import { number, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { useRights } from "../../lib/rights.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { hrefWith, param, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Pager, pageQuery } from "../../ui/paging.tsx";
 import { Loaded } from "../../ui/states.tsx";
-import { Badge, Meter } from "../../ui/status.tsx";
+import { Badge, Meter, Unknown } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { AddPartitions } from "./dialogs.tsx";
 import { takesWrites } from "./mirror.tsx";
 
 export function Partitions({ topic }: { topic: Topic }): VNode {
   const resource = useApi<PartitionPage>(path`/topics/${topic.name}/partitions`, pageQuery());
-  const { may } = useRights("topic", topic.name);
+  const { isKnown, may } = useRights("topic", topic.name);
   const largest = Math.max(
     0,
     ...(resource.value?.partitions ?? []).map((each) => each.sizeBytes ?? 0),
@@ -33,9 +33,15 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
             <span class="replica leader">Leader</span>
             <span class="replica">In sync</span>
             <span class="replica behind">Out of sync</span>
+            <span class="replica silent">No answer</span>
           </p>
-          {takesWrites(topic) && may("alter") && (
-            <Button icon="plus" label="Add partitions" href={hrefWith({ dialog: "partitions" })} />
+          {takesWrites(topic) && isKnown && (
+            <Button
+              icon="plus"
+              label="Add partitions"
+              href={hrefWith({ dialog: "partitions" })}
+              unavailable={may("alter") ? undefined : needs("alter", "topic", topic.name)}
+            />
           )}
         </div>
         <Loaded resource={resource}>
@@ -68,7 +74,9 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
                   {
                     title: "State",
                     sort: (row) =>
-                      row.leader === null ? -Infinity : row.isr.length - row.replicas.length,
+                      row.leader === null
+                        ? -Infinity
+                        : row.isr.length - row.replicas.length - unansweredOf(row).length,
                     whole: true,
                     wideOnly: true,
                     cell: (row) => <State partition={row} topic={topic} />,
@@ -85,13 +93,13 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
                     sort: (row) => row.logStartOffset,
                     number: true,
                     wideOnly: true,
-                    cell: ({ logStartOffset }) => number(logStartOffset),
+                    cell: ({ logStartOffset }) => figure(logStartOffset, number),
                   },
                   {
                     title: "High watermark",
                     sort: (row) => row.highWatermark,
                     number: true,
-                    cell: ({ highWatermark }) => number(highWatermark),
+                    cell: ({ highWatermark }) => figure(highWatermark, number),
                   },
                   {
                     title: "Size",
@@ -100,8 +108,8 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
                     wideOnly: true,
                     cell: ({ sizeBytes }) => (
                       <>
-                        {size(sizeBytes)}
-                        <Meter value={sizeBytes ?? 0} max={largest} />
+                        {figure(sizeBytes, size)}
+                        {sizeBytes !== null && <Meter value={sizeBytes} max={largest} />}
                       </>
                     ),
                   },
@@ -118,16 +126,26 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
   );
 }
 
-function Replicas({ partition: { replicas, leader, isr } }: { partition: Partition }): VNode {
+function figure(value: number | null, format: (value: number) => string): VNode | string {
+  return value === null ? <Unknown why="No leader answered" /> : format(value);
+}
+
+/** Behind a load balancer, a broker of an older release may have answered. */
+const unansweredOf = ({ unansweredReplicas = [] }: Partition) => unansweredReplicas;
+
+function Replicas({ partition }: { partition: Partition }): VNode {
+  const { replicas, leader, isr } = partition;
+  function roleOf(id: number): [kind: string, role: string] {
+    if (unansweredOf(partition).includes(id))
+      return ["silent", id === leader ? "leader, not answering" : "not answering"];
+    if (id === leader) return ["leader", "leader"];
+    if (!isr.includes(id)) return ["behind", "out of sync"];
+    return leader === null ? ["silent", "has no leader"] : ["", "in sync"];
+  }
   return (
     <span class="replicas">
       {replicas.map((id) => {
-        const [kind, role] =
-          id === leader
-            ? ["leader", "leader"]
-            : isr.includes(id)
-              ? ["", "in sync"]
-              : ["behind", "out of sync"];
+        const [kind, role] = roleOf(id);
         return (
           <span key={id} class={`replica ${kind}`} title={`Broker ${id}: ${role}`}>
             {id}
@@ -147,6 +165,12 @@ function State({ partition, topic }: { partition: Partition; topic: Topic }): VN
         No leader
       </Badge>
     );
+  if (unansweredOf(partition).includes(leader))
+    return (
+      <Badge tone="bad" dot>
+        Leader not answering
+      </Badge>
+    );
   if (isr.length < Math.min(topic.minInSyncReplicas, replicas.length))
     return (
       <Badge tone="bad" dot>
@@ -157,6 +181,12 @@ function State({ partition, topic }: { partition: Partition; topic: Topic }): VN
     return (
       <Badge tone="warn" dot>
         Under-replicated
+      </Badge>
+    );
+  if (unansweredOf(partition).length > 0)
+    return (
+      <Badge tone="warn" dot>
+        Replica not answering
       </Badge>
     );
   return (

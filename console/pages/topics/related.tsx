@@ -25,7 +25,11 @@ export function Related({ topic: { internal, name, retentionHolds } }: { topic: 
       {!internal && <a href={href(["schedules"], { topic: name })}>Schedules</a>}
       {cluster.may("describe") && <a href={href(["access", "acls"], { topic: name })}>ACLs</a>}
       {retentionHolds && (
-        <a href={topicHref(name, "consumers")}>{count(retentionHolds.length, "retention hold")}</a>
+        <a href={topicHref(name, "consumers")}>
+          {retentionHolds.some(({ groupId }) => groupId === null)
+            ? "Retention holds unknown"
+            : count(retentionHolds.length, "retention hold")}
+        </a>
       )}
     </span>
   );

@@ -7,21 +7,22 @@ import { ottla } from "../../lib/cluster.ts";
 import type { Settings, Topic } from "../../lib/contract.ts";
 import { count, number, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { useRights } from "../../lib/rights.ts";
+import { needs, type Operation, useRights } from "../../lib/rights.ts";
 import { href, hrefWith, param, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card, Page, Tabs } from "../../ui/layout.tsx";
 import { Needs } from "../../ui/needs.tsx";
 import { Loaded, NotFound } from "../../ui/states.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { Badge, Outdated } from "../../ui/status.tsx";
 import { Records } from "../records/records.tsx";
 import { SettingsList } from "../settings.tsx";
 import { Consumers } from "./consumers.tsx";
-import { DeleteTopic, EditSetting, EmptyTopic } from "./dialogs.tsx";
+import { EditSetting } from "./dialogs.tsx";
 import { MirrorNotice } from "./mirror.tsx";
 import { Partitions } from "./partitions.tsx";
 import { Related } from "./related.tsx";
+import { DeleteTopic, EmptyTopic } from "./removal.tsx";
 
 const BACK = { label: "Topics", href: href(["topics"]) };
 const TABS = [
@@ -37,6 +38,12 @@ export function TopicHealth({ topic }: { topic: Topic }): VNode {
     return (
       <Badge tone="bad" dot>
         {number(offline)} offline
+      </Badge>
+    );
+  if (topic.unansweredPartitions > 0)
+    return (
+      <Badge tone="warn" dot>
+        {number(topic.unansweredPartitions)} not answering
       </Badge>
     );
   if (behind > 0)
@@ -70,8 +77,9 @@ export function TopicView({ name, tab }: TopicProps): VNode {
 function DescribedTopic({ name, tab }: TopicProps): VNode {
   const resource = useApi<Topic>(path`/topics/${name}`);
   const topic = resource.value;
-  const { may } = useRights("topic", name);
-  const mayDelete = useRights("cluster").may("delete") || may("delete");
+  const { isKnown, may } = useRights("topic", name);
+  const lacks = (right: Operation) => (may(right) ? undefined : needs(right, "topic", name));
+  const mayDeleteAll = useRights("cluster").may("delete");
   // The Records tab does not refresh by itself, so it is mounted again.
   const [emptiedCount, setEmptiedCount] = useState(0);
   const current = TABS.find(({ segment }) => segment === tab) ?? TABS[0];
@@ -85,15 +93,21 @@ function DescribedTopic({ name, tab }: TopicProps): VNode {
   const facts = topic && [
     count(topic.partitions, "partition"),
     count(topic.replicationFactor, "replica"),
-    ...(topic.records === null ? [] : [count(topic.records, "record")]),
-    ...(topic.sizeBytes === null ? [] : [size(topic.sizeBytes)]),
+    topic.records === null ? "records unknown" : count(topic.records, "record"),
+    topic.sizeBytes === null ? "size unknown" : size(topic.sizeBytes),
     ...(topic.remoteSizeBytes === 0 ? [] : [`${size(topic.remoteSizeBytes)} in the object store`]),
   ];
   return (
     <Page
       title={name}
       back={BACK}
-      badges={topic && <TopicHealth topic={topic} />}
+      badges={
+        topic && (
+          <Outdated value={resource.error !== undefined}>
+            <TopicHealth topic={topic} />
+          </Outdated>
+        )
+      }
       summary={
         topic && (
           <>
@@ -103,29 +117,31 @@ function DescribedTopic({ name, tab }: TopicProps): VNode {
         )
       }
       actions={
-        topic?.internal === false && (
+        topic?.internal === false &&
+        isKnown && (
           <>
-            {!topic.readOnly && may("delete") && (
+            {!topic.readOnly && (
               <Button
                 icon="erase"
                 iconOnly
                 label="Empty topic"
                 href={hrefWith({ dialog: "empty" })}
+                unavailable={lacks("delete")}
               />
             )}
-            {mayDelete && (
-              <Button
-                icon="trash"
-                iconOnly
-                label="Delete topic"
-                href={hrefWith({ dialog: "delete" })}
-              />
-            )}
-            {!topic.readOnly && may("write") && (
+            <Button
+              icon="trash"
+              iconOnly
+              label="Delete topic"
+              href={hrefWith({ dialog: "delete" })}
+              unavailable={mayDeleteAll ? undefined : lacks("delete")}
+            />
+            {!topic.readOnly && (
               <Button
                 kind="primary"
                 icon="send"
                 label="Produce"
+                unavailable={lacks("write")}
                 href={
                   tab === undefined
                     ? hrefWith({ dialog: "produce" })
@@ -154,26 +170,34 @@ function DescribedTopic({ name, tab }: TopicProps): VNode {
   );
 }
 
-function TopicSettings({ topic: { name } }: { topic: Topic }): VNode {
+function TopicSettings({ topic }: { topic: Topic }): VNode {
   return (
-    <Needs operation="describe-configs" type="topic" name={name}>
-      <SettingsOf name={name} />
+    <Needs operation="describe-configs" type="topic" name={topic.name}>
+      <SettingsOf topic={topic} />
     </Needs>
   );
 }
 
-function SettingsOf({ name }: { name: string }): VNode {
+function SettingsOf({ topic }: { topic: Topic }): VNode {
+  const { name } = topic;
+  const { isKnown, may } = useRights("topic", name);
+  const editable = may("alter-configs");
   const resource = useApi<Settings>(path`/topics/${name}/configs`);
   const edited = resource.value?.configs.find(({ key }) => key === param("item"));
   return (
     <>
+      {isKnown && !editable && (
+        <p class="soft small">
+          You cannot change these settings. {needs("alter-configs", "topic", name)}
+        </p>
+      )}
       <Card>
         <Loaded resource={resource}>
-          {({ configs }) => <SettingsList settings={configs} editable />}
+          {({ configs }) => <SettingsList settings={configs} editable={editable} />}
         </Loaded>
       </Card>
       <Command line={ottla("config describe", [], { topic: name })} />
-      {edited && param("dialog") === "setting" && <EditSetting topic={name} setting={edited} />}
+      {edited && param("dialog") === "setting" && <EditSetting topic={topic} setting={edited} />}
     </>
   );
 }

@@ -12,11 +12,13 @@ import { Checkbox } from "../../ui/fields.tsx";
 import { Card, Page } from "../../ui/layout.tsx";
 import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { Badge, Unknown } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { CreateTopic } from "./create-topic.tsx";
 import { MIRROR_COLUMNS } from "./mirror.tsx";
 import { TopicHealth, TopicView } from "./topic.tsx";
+
+const NoAnswer = (): VNode => <Unknown why="A partition has no leader that answers" />;
 
 const COLUMNS: readonly Column<Topic>[] = [
   {
@@ -40,7 +42,12 @@ const COLUMNS: readonly Column<Topic>[] = [
   },
   {
     title: "Health",
-    sort: (row) => -(row.offlinePartitions * 2 ** 32 + row.underReplicatedPartitions),
+    sort: (row) =>
+      -(
+        row.offlinePartitions * 2 ** 32 +
+        row.unansweredPartitions * 2 ** 16 +
+        row.underReplicatedPartitions
+      ),
     whole: true,
     cell: (topic) => <TopicHealth topic={topic} />,
   },
@@ -63,14 +70,14 @@ const COLUMNS: readonly Column<Topic>[] = [
     sort: (row) => row.records,
     number: true,
     wideOnly: true,
-    cell: ({ records }) => number(records),
+    cell: ({ records }) => (records === null ? <NoAnswer /> : number(records)),
   },
   {
     title: "Size",
     sort: (row) => row.sizeBytes,
     number: true,
     wideOnly: true,
-    cell: ({ sizeBytes }) => size(sizeBytes),
+    cell: ({ sizeBytes }) => (sizeBytes === null ? <NoAnswer /> : size(sizeBytes)),
   },
 ];
 

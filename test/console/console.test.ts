@@ -225,8 +225,8 @@ describe("topics", () => {
 
     await link("Settings").click();
     await link("Edit retention.ms").click();
-    expect(await field("Value").inputValue()).toBe("3600000");
-    await field("Value").fill("7200000");
+    expect(await field("Value").inputValue()).toBe("1h");
+    await field("Value").fill("2h");
     await submit("Save");
     await shows("7200000 (2 h)");
     await shows("4096 (4 KiB)");
@@ -258,6 +258,7 @@ describe("topics", () => {
     await submit("Save");
     await shows("1800000");
     await link("Empty topic").click();
+    await shows("3 records.");
     await runShownCommand();
     expect(await contentsOf("audit")).toEqual([]);
     await fill();

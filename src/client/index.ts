@@ -63,6 +63,11 @@ export type {
 } from "./admin/group-admin.ts";
 export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
 export type {
+  GroupPosition,
+  GroupPositions,
+  GroupPositionsOptions,
+} from "./admin/group-positions.ts";
+export type {
   TopicLimit,
   TopicLimitAlteration,
   TopicLimitDescription,
@@ -113,6 +118,7 @@ export type {
   ShareGroupOffsetChange,
 } from "./admin/share-offsets.ts";
 export type {
+  AbortTransactionOptions,
   ListTransactionsOptions,
   PartitionProducers,
   PartitionTransaction,

@@ -203,6 +203,7 @@ describe("Admin", () => {
     listReachableGroups: [{ ...call, states: ["Empty"], patienceMs: 1 }],
     describeGroups: [["g"], call],
     deleteGroups: [["g"], call],
+    describeGroupPositions: ["g", { ...call, type: "share" }],
     listGroupOffsets: ["g", { ...call, partitions: [place] }],
     alterGroupOffsets: ["g", [{ ...place, offset: 1, leaderEpoch: 0, metadata: "" }], call],
     deleteGroupOffsets: ["g", [place], call],
@@ -217,7 +218,7 @@ describe("Admin", () => {
     cancelSchedule: [{ topic: "t", scheduleId: "id" }, call],
     listTransactions: [{ ...call, states: ["Ongoing"], producerIds: [1] }],
     describeTransactions: [["id"], call],
-    abortTransaction: ["id", call],
+    abortTransaction: ["id", { ...call, startTimestampMs: 1 }],
     describeProducers: [[place], call],
     abortPartitionTransaction: [
       { ...place, producerId: 1, producerEpoch: 0, coordinatorEpoch: 0 },

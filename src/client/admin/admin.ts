@@ -61,6 +61,11 @@ import {
   listGroups,
   listReachableGroups,
 } from "./group-listing.ts";
+import {
+  type GroupPositions,
+  type GroupPositionsOptions,
+  groupPositions,
+} from "./group-positions.ts";
 import { describedHolds, exclusionOf } from "./hold-admin.ts";
 import { throwFirst, throwItem, throwPartitions } from "./item-errors.ts";
 import {
@@ -113,6 +118,7 @@ import {
   TopicLookup,
 } from "./topic-admin.ts";
 import type {
+  AbortTransactionOptions,
   ListTransactionsOptions,
   PartitionProducers,
   PartitionTransaction,
@@ -835,8 +841,8 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Deletes groups and their offsets, and with `deleteConfigs` their settings. Rejects
-   * with NON_EMPTY_GROUP if a group has members.
+   * Deletes groups and their offsets, and with `deleteConfigs` their settings. A queue's pause
+   * always ends. Rejects with NON_EMPTY_GROUP if a group has members.
    */
   async deleteGroups(
     groupIds: readonly string[],
@@ -862,6 +868,16 @@ export class Admin implements AsyncDisposable {
     return await this.#run(checked, (call) =>
       groups.listGroupOffsets(this.#cluster, id, partitions ?? [], call, requireStable),
     );
+  }
+
+  /** Returns where a group of any type stands, when its offsets last moved, and which topics it reads. */
+  async describeGroupPositions(
+    groupId: string,
+    options: GroupPositionsOptions = {},
+  ): Promise<GroupPositions> {
+    const id = string(groupId, "groupId");
+    const { type = "classic", ...checked } = parse.groupPositionsOptions(options);
+    return await this.#run(checked, (call) => groupPositions(this.#cluster, id, type, call));
   }
 
   /**
@@ -1013,11 +1029,12 @@ export class Admin implements AsyncDisposable {
    */
   async abortTransaction(
     transactionalId: string,
-    options: CallOptions = {},
+    options: AbortTransactionOptions = {},
   ): Promise<{ readonly aborted: boolean }> {
     const id = string(transactionalId, "transactionalId");
-    return await this.#run(parse.callOptions(options), (call) =>
-      transactions.abortTransaction(this.#cluster, id, call),
+    const { startTimestampMs, ...checked } = parse.abortTransactionOptions(options);
+    return await this.#run(checked, (call) =>
+      transactions.abortTransaction(this.#cluster, id, startTimestampMs, call),
     );
   }
 

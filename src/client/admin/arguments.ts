@@ -20,8 +20,13 @@ import {
   timeout,
 } from "../shapes.ts";
 import type { GroupOffsetChange, GroupState } from "./group-admin.ts";
+import type { GroupPositionsOptions } from "./group-positions.ts";
 import type { ShareGroupOffsetChange } from "./share-offsets.ts";
-import type { ListTransactionsOptions, PartitionTransaction } from "./transaction-admin.ts";
+import type {
+  AbortTransactionOptions,
+  ListTransactionsOptions,
+  PartitionTransaction,
+} from "./transaction-admin.ts";
 import type {
   CallOptions,
   ChangeOptions,
@@ -115,6 +120,15 @@ export const listGroupOffsetsOptions = options<ListGroupOffsetsOptions>("listGro
   ...CALL,
   requireStable: optional(boolean),
   partitions: optional(partitions),
+});
+
+export const groupPositionsOptions = options<GroupPositionsOptions>("describeGroupPositions()", {
+  ...CALL,
+  type: optional(oneOf("classic", "consumer", "share")),
+});
+export const abortTransactionOptions = options<AbortTransactionOptions>("abortTransaction()", {
+  ...CALL,
+  startTimestampMs: optional(integer(0, Number.MAX_SAFE_INTEGER)),
 });
 
 export const shareOffsetChanges = arrayOf(

@@ -720,7 +720,11 @@ export const GAUGES = {
     labels: ["consumergroup", "topic", "partition"],
   },
   kafka_consumergroup_lag_sum: {
-    help: "Consumer lag, summed over partitions.",
+    help: "Consumer lag, summed over partitions. While some have an unknown lag, it is a lower bound, and absent instead of 0.",
+    labels: ["consumergroup", "topic"],
+  },
+  ottla_consumergroup_unknown_lag_partitions: {
+    help: "Partitions whose lag is unknown: they have records and the running group has never committed there, or their leader has not answered. Absent if there are none.",
     labels: ["consumergroup", "topic"],
   },
   kafka_consumergroup_group_lag_seconds: {

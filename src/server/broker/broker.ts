@@ -241,6 +241,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
       config: groups,
       topics: this.#topics,
       newLogStarts: newLogEnds,
+      alterConfigs: (request, timeoutMs) => session.request("alter-configs", request, timeoutMs),
       onShareGroups: () => this.#queues.monitor.start(),
       askPermission: (question) => permissions.ask(question),
     });

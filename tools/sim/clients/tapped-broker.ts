@@ -85,7 +85,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     endTransaction: (request) => api.endTransaction(request),
     describeTransactions: (transactionalIds) => api.describeTransactions(transactionalIds),
     listTransactions: (request) => api.listTransactions(request),
-    abortTransaction: (transactionalId) => api.abortTransaction(transactionalId),
+    abortTransaction: (...call) => api.abortTransaction(...call),
     abortPartitionTransaction: (request) => api.abortPartitionTransaction(request),
     shareFetch: (request) => api.shareFetch(request),
     shareAcknowledge: (request) => api.shareAcknowledge(request),

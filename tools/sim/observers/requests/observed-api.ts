@@ -99,7 +99,7 @@ export function observedApi(
     endTransaction: (request) => api.endTransaction(request),
     describeTransactions: (transactionalIds) => api.describeTransactions(transactionalIds),
     listTransactions: (request) => api.listTransactions(request),
-    abortTransaction: (transactionalId) => api.abortTransaction(transactionalId),
+    abortTransaction: (...call) => api.abortTransaction(...call),
     abortPartitionTransaction: (request) => api.abortPartitionTransaction(request),
     ...observedShares(api, incarnation, told),
     shareGroupHeartbeat: (request) => api.shareGroupHeartbeat(request),

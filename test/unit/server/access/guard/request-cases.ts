@@ -385,6 +385,7 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
   DescribeTransactions: [[DESCRIBE_ID], { transactionalIds: ["x"] }],
   DescribeProducers: [[topic("read")], { partitions }],
   AbortTransaction: [[WRITE_ID], { transactionalId: "x" }],
+  AbortStartedTransaction: [[WRITE_ID], { transactionalId: "x", startTimestampMs: 1 }],
   AbortPartitionTransaction: [[ALTER], { ...partitions[0], producerId: 1 }],
   CreateAcls: [
     [ALTER],

@@ -1,11 +1,13 @@
 /** Transactional producers, and the transaction that each has open. */
 import type { VNode } from "preact";
-import { idPath, send } from "../lib/api.ts";
+import { useState } from "preact/hooks";
+import { idPath } from "../lib/api.ts";
 import { cluster, ottla } from "../lib/cluster.ts";
-import type { Transaction, TransactionPage } from "../lib/contract.ts";
-import { count, dateTime, duration, number, shownId, UNKNOWN } from "../lib/format.ts";
+import type { AbortResult, Transaction, TransactionPage } from "../lib/contract.ts";
+import { count, dateTime, duration, NONE, number, shownId } from "../lib/format.ts";
 import { useApi } from "../lib/resource.ts";
-import { hrefWith, param, setParams, topicHref } from "../lib/router.ts";
+import { needs, useRights } from "../lib/rights.ts";
+import { hrefWith, param, queryString, setParams, topicHref } from "../lib/router.ts";
 import { noneVisible } from "../lib/session.ts";
 import { Button } from "../ui/button.tsx";
 import { Command } from "../ui/code.tsx";
@@ -14,8 +16,9 @@ import { Select } from "../ui/fields.tsx";
 import { Card, Facts, Page } from "../ui/layout.tsx";
 import { ListSearch, NoMatch, Pager, pageQuery } from "../ui/paging.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
-import { Badge, Notice, type Tone } from "../ui/status.tsx";
+import { Badge, Notice, type Tone, Unknown } from "../ui/status.tsx";
 import { type Column, Table } from "../ui/table.tsx";
+import { confirmPreview } from "./groups/confirm-preview.ts";
 
 /** The `metadata.version` that has transactions. */
 const NEEDED_VERSION = 2;
@@ -33,9 +36,11 @@ const STATE_OPTIONS = [
   ...Object.entries(STATES).map(([state, [, label]]) => [state, label] as const),
 ];
 
+const HIDDEN = "It also has partitions in topics that you may not describe.";
+
 const detailHref = ({ transactionalId }: Transaction): string => hrefWith({ id: transactionalId });
 const openFor = ({ startedAtMs }: Transaction): string =>
-  startedAtMs === null ? UNKNOWN : duration(Date.now() - startedAtMs);
+  startedAtMs === null ? NONE : duration(Date.now() - startedAtMs);
 
 function State({ transaction: { state } }: { transaction: Transaction }): VNode {
   const [tone, label] = STATES[state] ?? ["neutral", state];
@@ -77,7 +82,8 @@ const COLUMNS: readonly Column<Transaction>[] = [
     sort: (row) => row.partitions.length,
     number: true,
     wideOnly: true,
-    cell: ({ partitions }) => number(partitions.length),
+    cell: ({ hasHiddenTopics, partitions }) =>
+      hasHiddenTopics ? <Unknown why={HIDDEN} /> : number(partitions.length),
   },
   {
     title: "Producer id",
@@ -166,7 +172,9 @@ function List(): VNode {
 
 function Detail({ id }: { id: string }): VNode {
   const resource = useApi<Transaction>(idPath("transactions", id));
-  if (param("dialog") === "abort") return <Abort id={id} />;
+  const rights = useRights("transactional-id", id);
+  if (param("dialog") === "abort" && resource.value !== undefined)
+    return <Abort latest={resource.value} />;
   return (
     <Dialog kind="drawer" title={shownId(id)} onClose={() => setParams({ id: null })}>
       <div class="dialog-body stack">
@@ -178,7 +186,7 @@ function Detail({ id }: { id: string }): VNode {
                   State: <State transaction={transaction} />,
                   Started:
                     transaction.startedAtMs === null
-                      ? UNKNOWN
+                      ? NONE
                       : `${dateTime(transaction.startedAtMs)}, ${openFor(transaction)} ago`,
                   Timeout: duration(transaction.timeoutMs),
                   Producer: `Id ${transaction.producerId}, epoch ${transaction.producerEpoch}`,
@@ -207,10 +215,19 @@ function Detail({ id }: { id: string }): VNode {
                   />
                 </Card>
               )}
+              {transaction.hasHiddenTopics && <Notice tone="info">{HIDDEN}</Notice>}
               <Command line={ottla("transaction describe", [id])} />
               {transaction.state === "Ongoing" && (
                 <div>
-                  <Button label="Abort transaction" href={hrefWith({ dialog: "abort" })} />
+                  <Button
+                    label="Abort transaction"
+                    href={hrefWith({ dialog: "abort" })}
+                    unavailable={
+                      rights.isKnown && !rights.may("write")
+                        ? needs("write", "transactional-id", id)
+                        : undefined
+                    }
+                  />
                 </div>
               )}
             </>
@@ -221,23 +238,35 @@ function Detail({ id }: { id: string }): VNode {
   );
 }
 
-function Abort({ id }: { id: string }): VNode {
-  async function run(): Promise<string> {
-    await send("POST", idPath("transactions", id, "/abort"));
-    return `Aborted the transaction of ${shownId(id)}.`;
-  }
+function Abort({ latest }: { latest: Transaction }): VNode {
+  // The page refreshes, but the confirmation stays with the transaction that it first showed.
+  const [{ hasHiddenTopics, partitions, startedAtMs, transactionalId: id }] = useState(latest);
+  const [route, own] = idPath("transactions", id, "/abort").split("?");
+  const target = route + queryString({ startedAtMs: startedAtMs ?? undefined }, own);
+  const topics = [...new Set(partitions.map(({ topic }) => topic))].join(", ");
   return (
     <ActionDialog
       title={`Abort ${shownId(id)}`}
       action="Abort transaction"
       danger
-      command={ottla("transaction abort", [id])}
-      run={run}
+      disabled={startedAtMs === null}
+      command={
+        startedAtMs === null
+          ? undefined
+          : ottla("transaction abort", [id], { "started-at-ms": startedAtMs })
+      }
+      run={() => confirmPreview<AbortResult>(target)}
     >
-      <Notice tone="warn">
-        Consumers that read committed records will never see the transaction's records, and its
-        producer's commit fails.
-      </Notice>
+      {startedAtMs === null ? (
+        <Notice tone="info">No transaction is open.</Notice>
+      ) : (
+        <Notice tone="warn">
+          This aborts the transaction that began at {dateTime(startedAtMs)}
+          {topics && ` and has written to ${topics}`}. {hasHiddenTopics && `${HIDDEN} `}
+          Consumers that read committed records will never see its records, and its producer's
+          commit fails.
+        </Notice>
+      )}
     </ActionDialog>
   );
 }

@@ -187,12 +187,16 @@ it("the command shows and aborts a transaction that holds a group back", async (
   expect(jsonLines(listed.stdout)).toMatchObject([
     { transactionalId: "held-1", ageMs: expect.any(Number) },
   ]);
-  expect(described.stdout).toMatch(/^held-1 +Ongoing +\d+\.\ds .* 60000 +held:0$/m);
+  expect(described.stdout).toMatch(/^held-1 +Ongoing +\d+\.\ds .* 60000 +held:0 +\d+$/m);
   expect(explained.stdout).toContain("held-0 at offset 2 for the open transaction of held-1");
   expect(hanging).toMatchObject({ code: 0, stderr: "There are no hanging transactions.\n" });
   expect(refused.stderr).toContain("is not hanging; abort it by its transactional id, held-1");
   expect([committed.stdout, all.stdout]).toEqual(["first\n", "first\nsecond\n"]);
 
+  expect(await command("transaction", "abort", "held-1", "--started-at-ms", "1")).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining("nothing was aborted"),
+  });
   const aborted = await command("transaction", "abort", "held-1");
   expect(aborted.stdout).toBe("Aborted the transaction of held-1.\n");
   expect(await open.finish()).toBe("TRANSACTION_ABORTED");

@@ -1,5 +1,6 @@
 /** `ottla transaction ...`: lists, describes and aborts transactions. */
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { abortResult } from "../../api/services/inspect/abort-result.ts";
 import type { Admin, TransactionListing, TransactionState } from "../../client/index.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { collect, integer, topicPartition } from "../arguments.ts";
@@ -14,7 +15,7 @@ import {
   type Cell,
   formatTable,
   note,
-  printable,
+  report,
   styledIf,
   UsageError,
   writeJson,
@@ -118,7 +119,9 @@ async function listHanging(admin: Admin, { output, topic }: ListOptions): Promis
   }
   const [first] = hanging;
   if (first === undefined) {
-    note("There are no hanging transactions.");
+    note(
+      `There are no hanging transactions${led.length < all.length ? " in the other partitions" : ""}.`,
+    );
     return;
   }
   const rows = hanging.map((each) => [
@@ -154,6 +157,9 @@ Examples:
     .action(async (ids: readonly string[], options: Options) => {
       const found = await withAdmin(options, (admin) => admin.describeTransactions(ids));
       const described = found.map(withAge);
+      for (const { transactionalId } of found.filter((each) => each.hasHiddenTopics)) {
+        note(`warning: ${transactionalId} also has partitions in topics that you may not describe`);
+      }
       if (options.output === "json") {
         for (const each of described) await writeJson(each);
         return;
@@ -163,19 +169,31 @@ Examples:
         each.producerEpoch,
         each.timeoutMs,
         each.partitions.map(({ partition, topic }) => `${topic}:${partition}`).join(",") || "-",
+        each.startTimestampMs ?? "-",
       ]);
-      await writeLine(formatTable([...HEAD, "EPOCH", "TIMEOUT-MS", "PARTITIONS"], rows));
+      await writeLine(
+        formatTable([...HEAD, "EPOCH", "TIMEOUT-MS", "PARTITIONS", "STARTED-AT-MS"], rows),
+      );
     });
 }
 
 interface AbortOptions extends Options {
   readonly partition?: ReturnType<typeof topicPartition>;
   readonly startOffset?: number;
+  readonly startedAtMs?: number;
 }
 
 function registerAbort(transaction: Command): void {
   command(transaction, "abort", "abort an open transaction, or one that hangs in a partition")
     .argument("[transactional-id]")
+    .addOption(
+      new Option(
+        "--started-at-ms <time>",
+        "abort only the transaction that began then, as describe shows it",
+      )
+        .argParser(integer(0, Number.MAX_SAFE_INTEGER))
+        .conflicts(["partition", "startOffset"]),
+    )
     .option(
       "--partition <topic:partition>",
       "the partition of a hanging transaction",
@@ -190,10 +208,12 @@ function registerAbort(transaction: Command): void {
       "after",
       `
 With a transactional id, the coordinator aborts the transaction in all of its partitions, as after a
-timeout. --partition is for the transactions that \`ottla transaction list --hanging\` finds.
+timeout. Without --started-at-ms, that is whichever transaction is open by then.
+--partition is for the transactions that \`ottla transaction list --hanging\` finds.
 
 Examples:
   $ ottla transaction abort ledger-1
+  $ ottla transaction abort ledger-1 --started-at-ms 1769860800000
   $ ottla transaction abort --partition orders:2 --start-offset 1500`,
     )
     .action(async (id: string | undefined, options: AbortOptions) => {
@@ -211,13 +231,13 @@ Examples:
 async function abortById(
   admin: Admin,
   transactionalId: string,
-  { output }: Options,
+  { output, startedAtMs }: AbortOptions,
 ): Promise<void> {
-  const { aborted } = await admin.abortTransaction(transactionalId);
-  const name = printable(transactionalId);
+  const { aborted } = await admin.abortTransaction(transactionalId, {
+    startTimestampMs: startedAtMs,
+  });
   if (output === "json") await writeJson({ transactionalId, aborted });
-  else if (aborted) await writeLine(`Aborted the transaction of ${name}.`);
-  else await writeLine(`${name} has no transaction that can be aborted.`);
+  else await report(abortResult(transactionalId, aborted, startedAtMs !== undefined));
 }
 
 async function abortHanging(

@@ -32,6 +32,14 @@ export interface ListTransactionsOptions extends CallOptions {
   readonly producerIds?: readonly number[] | undefined;
 }
 
+export interface AbortTransactionOptions extends CallOptions {
+  /**
+   * Aborts only the transaction with this `startTimestampMs`. The call rejects with PREVIEW_OUTDATED if
+   * that one has committed, or if its outcome is no longer known. Default: the one that is open.
+   */
+  readonly startTimestampMs?: number | undefined;
+}
+
 export interface TransactionListing {
   readonly transactionalId: string;
   readonly state: TransactionState;
@@ -47,6 +55,8 @@ export interface TransactionListing {
 export interface TransactionDescription extends TransactionListing {
   /** The partitions of the open transaction that have no marker yet. */
   readonly partitions: readonly TopicPartition[];
+  /** Set if partitions are left out, because the caller may not describe their topics. */
+  readonly hasHiddenTopics?: boolean;
 }
 
 export interface ProducerDescription {
@@ -122,12 +132,12 @@ async function listOnce(
   const lists = await Promise.all(
     [...new Set(asked)].map(async (leader) => {
       const connection = leader === NONE ? undefined : cluster.connection(leader);
-      if (connection === undefined) {
+      const answer = await connection?.call("ListTransactions", request, call);
+      if (answer === undefined || answer.lacksCoordinator) {
         const message = `a partition of ${TRANSACTION_STATE_TOPIC} has no leader: its transactions cannot be listed`;
         throw new OttlaError("COORDINATOR_NOT_AVAILABLE", message);
       }
-      const { transactions } = await connection.call("ListTransactions", request, call);
-      return transactions.map((each) => listing(each, leader));
+      return answer.transactions.map((each) => listing(each, leader));
     }),
   );
   // Two brokers may list the same id if its coordinator moves between their responses.
@@ -163,7 +173,8 @@ function describeOne(
         }
         if (found.error !== null) throw errorFrom(found.error);
         const partitions = found.partitions.map(({ partition, topic }) => ({ topic, partition }));
-        return { ...listing(found, coordinator), partitions };
+        const hidden = found.hasHiddenTopics && { hasHiddenTopics: true };
+        return { ...listing(found, coordinator), partitions, ...hidden };
       },
       shouldRetry: isTransient,
     },
@@ -174,12 +185,19 @@ function describeOne(
 export function abortTransaction(
   cluster: ClusterClient,
   transactionalId: string,
+  startTimestampMs: number | undefined,
   options: Call,
 ): Promise<{ readonly aborted: boolean }> {
   return new CoordinatorLink(cluster, { type: "transaction", id: transactionalId }).call(
     {
       send: async (connection, call) => {
-        const { aborted } = await connection.call("AbortTransaction", { transactionalId }, call);
+        const { aborted } = await (startTimestampMs === undefined
+          ? connection.call("AbortTransaction", { transactionalId }, call)
+          : connection.call(
+              "AbortStartedTransaction",
+              { transactionalId, startTimestampMs },
+              call,
+            ));
         return { aborted };
       },
       shouldRetry: isTransient,

@@ -86,6 +86,8 @@ export interface DescribedTransaction extends ListedTransaction {
   readonly error: TransactionError | undefined;
   /** The partitions of the open transaction; after the decision, those that still lack a marker. */
   readonly partitions: readonly NamedPartition[];
+  /** Set if partitions are left out, because the caller may not describe their topics. */
+  readonly hasHiddenTopics?: boolean;
 }
 
 /** An empty or missing filter matches everything. */
@@ -103,6 +105,8 @@ export interface ListedTransactions {
   readonly unknownStates: readonly string[];
   /** Those that this broker coordinates. */
   readonly transactions: readonly ListedTransaction[];
+  /** Set if some transactional ids have no coordinator, so that no broker lists them. */
+  readonly lacksCoordinator?: boolean;
 }
 
 export interface AbortResult extends TransactionResult {

@@ -88,6 +88,27 @@ export function renewalError(
   return producerError(transaction, request);
 }
 
+/**
+ * Refuses an operator's abort of the transaction that began at `startTimeMs`, unless that one is open
+ * or aborted. The coordinator knows only the outcome of an id's latest transaction.
+ */
+export function outdatedAbort(
+  transaction: Transaction,
+  transactionalId: string,
+  startTimeMs: number | undefined,
+): TransactionError | undefined {
+  if (startTimeMs === undefined) return undefined;
+  const code = "PREVIEW_OUTDATED";
+  if (transaction.startTimeMs !== startTimeMs) {
+    const message = `nothing was aborted: that transaction of ${transactionalId} is no longer open, and the coordinator knows only the outcome of the latest one`;
+    return { code, message };
+  }
+  if (transaction.state !== "PrepareCommit" && transaction.state !== "CompleteCommit")
+    return undefined;
+  const message = `already committed: the transaction of ${transactionalId} can no longer be aborted, and consumers get its records`;
+  return { code, message };
+}
+
 export function unknownProducer(request: TransactionalProducer): TransactionError {
   return {
     code: "INVALID_PRODUCER_ID_MAPPING",

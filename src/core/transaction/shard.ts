@@ -22,6 +22,7 @@ import {
   endStep,
   initStep,
   type NextBegin,
+  outdatedAbort,
   producerError,
   renewalError,
   unknownProducer,
@@ -78,6 +79,8 @@ interface Entry extends Logged, Timed {
   /** The last producer that committed nothing and was asked to retry. */
   askedToRetry: ProducerIdentity | undefined;
   nextBegin: NextBegin;
+  /** The latest `startTimeMs` that a new producer has cleared. */
+  lastStartMs: number;
 }
 
 interface HeldCall extends Call {
@@ -273,11 +276,13 @@ export class TransactionShard implements StateMachine {
     this.#log.answer(call, entry.sequence, DONE);
   }
 
-  /** An operator's abort. */
-  abort(token: Token, transactionalId: string, now: Now): void {
+  /** An operator's abort. With `startTimeMs`, it applies only to the transaction that began then. */
+  abort(token: Token, transactionalId: string, now: Now, startTimeMs?: number): void {
     const call = this.#begin(token, refusedAbort, now);
     const entry = this.#unexpired(transactionalId);
+    const outdated = entry && outdatedAbort(entry, transactionalId, startTimeMs);
     if (entry === undefined) this.#refuse(call, notFound(transactionalId));
+    else if (outdated !== undefined) this.#refuse(call, outdated);
     else if (entry.state !== "Ongoing") {
       this.#log.answerConfirmed(call, { error: undefined, aborted: false });
     } else if (this.#decide(entry, { commit: false, cause: "operator" }, now)) {
@@ -355,6 +360,7 @@ export class TransactionShard implements StateMachine {
       held: [],
       askedToRetry: undefined,
       nextBegin: "unknown",
+      lastStartMs: NONE,
       deadlineMs: NEVER,
       queuedMs: NEVER,
       ...transaction,
@@ -403,6 +409,7 @@ export class TransactionShard implements StateMachine {
     entry.previous = previous;
     entry.state = "Empty";
     entry.timeoutMs = request.transactionTimeoutMs;
+    entry.lastStartMs = Math.max(entry.lastStartMs, entry.startTimeMs);
     entry.startTimeMs = NONE;
     this.#touch(entry, now);
     this.#log.write(entry);
@@ -451,7 +458,7 @@ export class TransactionShard implements StateMachine {
   #beginTransaction(entry: Entry, now: Now): void {
     entry.state = "Ongoing";
     entry.previous = undefined;
-    entry.startTimeMs = now.wallMs;
+    markStart(entry, now);
     this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs);
   }
 
@@ -493,7 +500,7 @@ export class TransactionShard implements StateMachine {
       entry.previous = cause === "fencing" ? undefined : entry.producer;
       entry.producer = successor;
     }
-    if (entry.state !== "Ongoing") entry.startTimeMs = now.wallMs;
+    if (entry.state !== "Ongoing") markStart(entry, now);
     entry.state = commit ? "PrepareCommit" : "PrepareAbort";
     entry.nextBegin = "none";
     this.#touch(entry, now);
@@ -562,6 +569,11 @@ export class TransactionShard implements StateMachine {
     this.#idle.delete(entry);
     this.#log.remove(entry);
   }
+}
+
+/** Start times of one id only rise, so they identify its transactions. An epoch may span several. */
+function markStart(entry: Entry, now: Now): void {
+  entry.startTimeMs = Math.max(now.wallMs, entry.startTimeMs + 1, entry.lastStartMs + 1);
 }
 
 function identityOf({ producerId, producerEpoch }: ProducerIdentity): ProducerIdentity | undefined {

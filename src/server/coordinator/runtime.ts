@@ -113,6 +113,13 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard<StateMachine>> {
     return this.shards().find((shard) => !shard.active)?.refusal;
   }
 
+  /** For a listing. A caller that may not describe the state topic cannot see this for itself. */
+  gaps(): { readonly lacksCoordinator?: true } {
+    const { image, topic } = this.#options;
+    const partitions = topicByName(image(), topic)?.partitions ?? [];
+    return partitions.some(({ leader }) => leader === NONE) ? { lacksCoordinator: true } : {};
+  }
+
   /** Waiting calls get NOT_COORDINATOR. */
   close(): void {
     this.#closed = true;

@@ -24,6 +24,7 @@ export const TRANSACTION_METHODS = methodsOf("Transactions", {
   DescribeTransactions: describeTransactions,
   DescribeProducers: describeProducers,
   AbortTransaction: abortTransaction,
+  AbortStartedTransaction: abortTransaction,
   AbortPartitionTransaction: abortPartitionTransaction,
 });
 
@@ -106,7 +107,7 @@ async function listTransactions(
   request: In.ListTransactionsRequest,
   { broker }: AdminCall,
 ): Promise<Out.ListTransactionsResponse> {
-  const { error, transactions, unknownStates } = broker.listTransactions({
+  const { error, lacksCoordinator, transactions, unknownStates } = broker.listTransactions({
     states: checkCount("states", request.states),
     producerIds: checkCount("producer_ids", request.producerIds),
   });
@@ -114,7 +115,7 @@ async function listTransactions(
   if (unknownStates.length > 0) {
     throw invalid("states", unknownStates[0], `expected one of ${TRANSACTION_STATES.join(", ")}`);
   }
-  return { transactions: transactions.map(transactionMessage) };
+  return { transactions: transactions.map(transactionMessage), lacksCoordinator };
 }
 
 async function describeTransactions(
@@ -126,8 +127,8 @@ async function describeTransactions(
   const described = await broker.describeTransactions([...new Set(asked)]);
   const byId = new Map(
     described.map((each) => {
-      const { error, partitions, transactionalId } = each;
-      const known = { ...transactionMessage(each), partitions };
+      const { error, hasHiddenTopics, partitions, transactionalId } = each;
+      const known = { ...transactionMessage(each), partitions, hasHiddenTopics };
       const message = error === undefined ? known : { transactionalId, error: errorMessage(error) };
       return [transactionalId, message];
     }),
@@ -164,11 +165,15 @@ async function describeProducers(
   };
 }
 
+/** The start time has an rpc of its own, because an older broker would ignore a new field. */
 async function abortTransaction(
-  request: In.AbortTransactionRequest,
+  request: In.AbortTransactionRequest & Partial<In.AbortStartedTransactionRequest>,
   { broker }: AdminCall,
 ): Promise<Out.AbortTransactionResponse> {
-  const { aborted, error } = await broker.abortTransaction(request.transactionalId);
+  const { aborted, error } = await broker.abortTransaction(
+    request.transactionalId,
+    request.startTimestampMs,
+  );
   throwIf(error);
   return { aborted };
 }

@@ -46,6 +46,9 @@ export interface TransactionApi {
     transactionalIds: readonly string[],
   ): Promise<readonly DescribedTransaction[]>;
   listTransactions(request: ListTransactions): ListedTransactions;
-  /** An operator's abort. Like a timeout, it aborts the open transaction and raises the epoch. */
-  abortTransaction(transactionalId: string): Promise<AbortResult>;
+  /**
+   * An operator's abort. Like a timeout, it aborts the open transaction and raises the epoch. With
+   * `startTimeMs`, it applies only to the transaction that began then.
+   */
+  abortTransaction(transactionalId: string, startTimeMs?: number): Promise<AbortResult>;
 }

@@ -245,9 +245,9 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     );
   }
 
-  abortTransaction(transactionalId: string): Promise<AbortResult> {
+  abortTransaction(transactionalId: string, startTimeMs?: number): Promise<AbortResult> {
     return this.#write(transactionalId, refusedAbort, (machine, token, now) =>
-      machine.abort(token, transactionalId, now),
+      machine.abort(token, transactionalId, now, startTimeMs),
     );
   }
 
@@ -278,7 +278,7 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     for (const shard of this.shards()) {
       for (const one of shard.list()) if (matches(one)) transactions.push(one);
     }
-    return { error: this.#runtime.loadInProgress(), ...listed };
+    return { error: this.#runtime.loadInProgress(), ...listed, ...this.#runtime.gaps() };
   }
 
   #add(

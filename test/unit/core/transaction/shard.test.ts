@@ -14,6 +14,47 @@ const ok = (producerEpoch: number, producerId = 7) => ({
 const statesOf = ({ log }: ShardFixture) =>
   log.flatMap(({ value }) => (value === null ? [] : [decodeValue(value).state]));
 
+describe("an operator's abort of the transaction that began at a given time", () => {
+  const startOf = (f: ShardFixture) => [...f.shard.list()][0]?.startTimeMs;
+  const abort = (f: ShardFixture, startTimeMs: number | undefined) =>
+    f.logged(f.call((token) => f.shard.abort(token, ID, f.now, startTimeMs)));
+
+  test("can be repeated, also after a failover", () => {
+    const f = new ShardFixture();
+    f.begun();
+    const shown = startOf(f);
+    expect(abort(f, shown)).toEqual({ error: undefined, aborted: true });
+    f.failOver();
+    expect(abort(f, shown)).toEqual({ error: undefined, aborted: false });
+  });
+
+  test.each([1, 2] as const)(
+    "spares the next one in the same millisecond, version %i",
+    (version) => {
+      const f = new ShardFixture();
+      const producer = f.begun();
+      const shown = startOf(f);
+      const next = f.settled(f.end(producer, true, version));
+      expect(abort(f, shown).error).toMatchObject({
+        code: "PREVIEW_OUTDATED",
+        message: expect.stringContaining("already committed"),
+      });
+      f.logged(f.add(next, 0));
+      expect(abort(f, shown).error?.message).toContain("no longer open");
+      expect(f.state).toBe("Ongoing");
+    },
+  );
+
+  test("spares that of a new producer in the same millisecond", () => {
+    const f = new ShardFixture();
+    const producer = f.begun();
+    const shown = startOf(f);
+    f.settled(f.end(producer, true));
+    f.begun();
+    expect([abort(f, shown).error?.code, f.state]).toEqual(["PREVIEW_OUTDATED", "Ongoing"]);
+  });
+});
+
 describe("ending a transaction", () => {
   test("no answer and no marker leaves before the decision is committed", () => {
     const f = new ShardFixture();

@@ -1,9 +1,19 @@
 /** The routes that administer transactions. */
 import type { TransactionDescription } from "../../../../client/index.ts";
+import { abortResult } from "../../../services/inspect/abort-result.ts";
 import { IdQuery } from "../contract.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Route, route } from "../route.ts";
-import { Transaction, TransactionPage, TransactionsQuery } from "../transactions-contract.ts";
+import {
+  AbortQuery,
+  AbortResult,
+  Transaction,
+  TransactionPage,
+  TransactionsQuery,
+} from "../transactions-contract.ts";
+
+/** Longer than a failover. A list that lacks a coordinator fails, and should do so soon. */
+const PATIENCE_MS = 8_000;
 
 export const TRANSACTION_ROUTES: readonly Route[] = [
   route({
@@ -16,7 +26,10 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     response: TransactionPage,
     handle: ({ exchange, gateway, query }) =>
       gateway.withAdmin(exchange.caller, async (admin) => {
-        const listed = await admin.listTransactions({ states: query.state && [query.state] });
+        const listed = await admin.listTransactions({
+          states: query.state && [query.state],
+          timeoutMs: PATIENCE_MS,
+        });
         const found = listed.filter(({ transactionalId }) =>
           matches(transactionalId, query.search),
         );
@@ -53,15 +66,18 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     api: "admin",
     name: "abortTransaction",
     summary: "Abort the open transaction, if there is one",
-    query: IdQuery,
+    query: AbortQuery,
+    response: AbortResult,
     handle: async ({ exchange, gateway, params, query }) => {
-      await gateway.withAdmin(exchange.caller, (admin) =>
-        admin.abortTransaction(query.id ?? params.transactionalId),
+      const id = query.id ?? params.transactionalId;
+      const { aborted } = await gateway.withAdmin(exchange.caller, (admin) =>
+        admin.abortTransaction(id, { startTimestampMs: query.startedAtMs }),
       );
+      return abortResult(id, aborted, query.startedAtMs !== undefined);
     },
   }),
 ];
 
 function transactionOf({ startTimestampMs, ...transaction }: TransactionDescription) {
-  return { ...transaction, startedAtMs: startTimestampMs };
+  return { hasHiddenTopics: false, ...transaction, startedAtMs: startTimestampMs };
 }

@@ -3,6 +3,7 @@ import type { ItemError } from "../../../../core/metadata/commands.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import type { Rights } from "../rights.ts";
 import { audited, errorsOf, partitionName, perItem, type Rules } from "./rule.ts";
+import { withVisiblePartitions } from "./visible-partitions.ts";
 
 const NO_PRODUCER = { producerId: NONE, producerEpoch: NONE } as const;
 const NOT_ATTEMPTED: ItemError = {
@@ -62,12 +63,9 @@ export const TRANSACTION_RULES = {
       ids,
       (id) => rights.refusal("DescribeTransactions", "describe", "transactional-id", id),
       async (allowed) =>
-        (await broker.describeTransactions(allowed)).map((described) => ({
-          ...described,
-          partitions: described.partitions.filter(({ topic }) =>
-            rights.allows("describe", "topic", topic),
-          ),
-        })),
+        (await broker.describeTransactions(allowed)).map((described) =>
+          withVisiblePartitions(rights, described),
+        ),
       (transactionalId, error) => {
         const nothing = { ...NO_PRODUCER, timeoutMs: NONE, startTimeMs: NONE, partitions: [] };
         return { transactionalId, error, state: "Dead" as const, ...nothing };
@@ -83,12 +81,12 @@ export const TRANSACTION_RULES = {
   },
 
   /** Write is enough, as in Kafka, where InitProducerId aborts the open transaction. */
-  async abortTransaction(call, id) {
+  async abortTransaction(call, id, startTimeMs) {
     const request = "AbortTransaction";
     const error = writeRefusal(call.rights, request, id);
     if (error) return { error, aborted: false };
     const resources = [`transactional-id ${id}`];
-    const aborted = call.broker.abortTransaction(id);
+    const aborted = call.broker.abortTransaction(id, startTimeMs);
     return await audited(call, { request, resources, errors: (one) => errorsOf([one]) }, aborted);
   },
 

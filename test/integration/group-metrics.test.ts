@@ -94,6 +94,23 @@ it("shows members, state, offsets and lag of each group, once", async () => {
   expect(shown.has("ottla_consumergroup_series_dropped")).toBe(false);
 });
 
+it("shows no lag of 0 for a group that has never committed in some partitions", async () => {
+  const hung = await LoneMember.join(cluster, {
+    groupId: "hung",
+    clientId: "worker",
+    topics: [TOPIC],
+    partitions: [{ topic: TOPIC, partitions: [0, 1, 2] }],
+  });
+  expect(await hung.commit(TOPIC, 0, 10)).toBe("");
+  const labels = `{consumergroup="hung",topic="${TOPIC}"}`;
+  await eventually("two partitions count as unknown", async () => {
+    return (await scrapeAll()).get(`ottla_consumergroup_unknown_lag_partitions${labels}`) === 2;
+  });
+  expect((await scrapeAll()).has(`kafka_consumergroup_lag_sum${labels}`)).toBe(false);
+  await hung.leave();
+  hung.close();
+});
+
 it("goes on under the next coordinator", async () => {
   const first = await coordinatorOf(cluster, "live");
   await cluster.killBroker(first);

@@ -1,4 +1,4 @@
-/** Deletes groups. As in Kafka, brokers keep their settings, so removing those takes further calls. */
+/** Deletes groups. Brokers keep their settings, except a pause, so removing those takes further calls. */
 import type { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { CallOptions } from "../cluster/transport.ts";

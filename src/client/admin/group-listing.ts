@@ -98,6 +98,7 @@ async function listOnce(
   // Two brokers may list the same group if its coordinator moves between their responses.
   const groups = new Map<string, GroupListing>();
   const missing: MissingGroups[] = [];
+  let lacksCoordinator = false;
   await Promise.all(
     [...byLeader].map(async ([leader, partitions]) => {
       const connection = cluster.connection(leader);
@@ -108,10 +109,12 @@ async function listOnce(
         const listed = await ask(connection, leader, states, options);
         for (const each of listed.groups) groups.set(each.groupId, each);
         error = listed.error;
+        lacksCoordinator ||= listed.lacksCoordinator === true;
       }
       if (error !== undefined) missing.push({ partitions, error });
     }),
   );
+  if (isHidden && lacksCoordinator) missing.push({ partitions: [], error: leaderless([]) });
   missing.sort((left, right) => (left.partitions[0] ?? 0) - (right.partitions[0] ?? 0));
   const sorted = [...groups.values()].sort((left, right) =>
     left.groupId < right.groupId ? -1 : 1,
@@ -125,7 +128,11 @@ async function ask(
   id: BrokerId,
   states: readonly GroupState[],
   options: CallOptions,
-): Promise<{ readonly groups: readonly GroupListing[]; readonly error: OttlaError | undefined }> {
+): Promise<{
+  readonly groups: readonly GroupListing[];
+  readonly error: OttlaError | undefined;
+  readonly lacksCoordinator?: boolean;
+}> {
   const attempt = attemptOf(options, QUICK_ATTEMPT_MS);
   try {
     const answer = await connection.call("ListGroups", { states }, attempt);
@@ -139,7 +146,7 @@ async function ask(
         membersCount: members,
       };
     });
-    return { groups, error };
+    return { groups, error, lacksCoordinator: answer.lacksCoordinator === true };
   } catch (thrown) {
     return { groups: [], error: toOttlaError(thrown) };
   }
@@ -152,6 +159,7 @@ function addressless(id: BrokerId): OttlaError {
 function leaderless(partitions: readonly PartitionIndex[]): OttlaError {
   const [first, ...others] = partitions;
   const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
-  const message = `partition ${first}${more} of ${OFFSETS_TOPIC} has no leader: its groups cannot be listed`;
+  const which = first === undefined ? "a partition" : `partition ${first}${more}`;
+  const message = `${which} of ${OFFSETS_TOPIC} has no leader: its groups cannot be listed`;
   return new OttlaError("COORDINATOR_NOT_AVAILABLE", message);
 }

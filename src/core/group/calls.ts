@@ -186,6 +186,8 @@ export interface PartitionsResult {
 }
 
 export interface OffsetFetch {
+  /** Also report when each offset last changed, and the group's topics. */
+  readonly withProgress?: boolean;
   readonly groupId: string;
   /** Null: all that the group has committed. */
   readonly partitions:
@@ -225,11 +227,18 @@ export interface FetchedOffset extends PartitionResult, WideOffset {
   /** The partition's `lossEpoch` at the commit. */
   readonly lossEpoch?: LeaderEpoch;
   readonly isMovedBack?: boolean;
+  /** With `withProgress`, as in `OffsetEntry`. */
+  readonly unchangedSinceMs?: number | undefined;
+  readonly hasAdvanced?: boolean | undefined;
 }
 
 export interface OffsetFetchResult {
   readonly error: GroupError | undefined;
   readonly partitions: readonly FetchedOffset[];
+  /** With `withProgress`: the topics that the group subscribes to, or did when its last member left. */
+  readonly topics?: readonly string[] | undefined;
+  /** Set if topics are left out, because the caller may not describe them. */
+  readonly hasHiddenTopics?: boolean;
 }
 
 export interface ListedGroup {

@@ -473,7 +473,18 @@ export class GroupShard implements StateMachine {
     // As in Kafka, a share group is no error here: lag tools ask for every group that is listed.
     const error = consumer && fetchRefusal(consumer, request);
     if (error !== undefined) return { error, partitions: [] };
-    return fetchOffsets(this.#groups.get(request.groupId)?.offsets, request, ignoresInFlight);
+    const fetched = fetchOffsets(
+      this.#groups.get(request.groupId)?.offsets,
+      request,
+      ignoresInFlight,
+    );
+    return request.withProgress ? { ...fetched, topics: this.topicsOf(request.groupId) } : fetched;
+  }
+
+  /** The topics that the group subscribes to, or did when its last member left. */
+  topicsOf(groupId: string): readonly string[] {
+    const { topics = [] } = this.beginningOf(groupId);
+    return topics.flatMap(([topic, leftMs]) => (leftMs === 0 ? [topic] : []));
   }
 
   beginningOf(groupId: string): GroupBeginning {

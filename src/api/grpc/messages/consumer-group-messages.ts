@@ -50,6 +50,7 @@ export function consumerHeartbeatMessage(
 export function consumerGroupMessage(group: DescribedConsumerGroup): Out.DescribedGroup {
   return {
     ...groupMessage(group, "consumer"),
+    stateTimestampMs: group.assignedAtMs || NONE,
     members: group.members.map((member) => ({
       ...memberMessage(member),
       groupInstanceId: member.instanceId,

@@ -112,8 +112,14 @@ export function fetchFrom({
   return { groupId, partitions: partitions.length === 0 ? null : partitions, requireStable };
 }
 
-export function fetchMessage({ partitions }: OffsetFetchResult): Out.OffsetFetchResponse {
+export function fetchMessage({
+  hasHiddenTopics,
+  partitions,
+  topics,
+}: OffsetFetchResult): Out.OffsetFetchResponse {
   return {
+    hasHiddenTopics,
+    topics,
     partitions: partitions.map((one) => ({
       ...one,
       // Kafka clients may commit negative offsets, and all of them mean that nothing is committed.

@@ -68,9 +68,10 @@ async function listGroups(
     if (known === undefined) throw invalid("states", state, `expected one of ${STATES.join(", ")}`);
     return known;
   });
-  const { error, groups } = broker.listGroups({ states });
+  const { error, groups, lacksCoordinator } = broker.listGroups({ states });
   return {
     error: errorMessage(error),
+    lacksCoordinator,
     groups: groups.map((group) => ({ members: group.membersCount, ...group })),
   };
 }
@@ -149,7 +150,10 @@ async function offsetFetch(
   request: In.OffsetFetchRequest,
   { broker }: AdminCall,
 ): Promise<Out.OffsetFetchResponse> {
-  const result = await broker.offsetFetch(fetchFrom(request));
+  const result = await broker.offsetFetch({
+    ...fetchFrom(request),
+    withProgress: request.partitions.length === 0,
+  });
   throwIf(result.error);
   return fetchMessage(result);
 }
@@ -165,6 +169,7 @@ async function describeShareOffsets(
     problems: result.problems,
     workers: result.workersCount,
     deadLetterTopic: result.deadLetterTopic,
+    hasHiddenTopics: result.hasHiddenTopics,
     diagnosed: result.problems !== undefined,
     partitions: result.partitions.map((one) => ({ ...one, error: errorMessage(one.error) })),
   };

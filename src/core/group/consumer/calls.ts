@@ -61,6 +61,8 @@ export interface ConsumerGroupHeartbeatResult {
 }
 
 export interface DescribedConsumerGroup {
+  /** When the target assignment was computed, in ms since 1970. */
+  readonly assignedAtMs?: number;
   /** GROUP_ID_NOT_FOUND also for a group of another type. */
   readonly error: GroupError | undefined;
   readonly groupId: string;

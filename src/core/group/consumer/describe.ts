@@ -14,6 +14,7 @@ export function describeConsumerGroup(
     error: undefined,
     groupId: group.id,
     state: group.state,
+    assignedAtMs: group.targetTimestampMs,
     groupEpoch: group.epoch,
     assignmentEpoch: group.targetEpoch,
     assignorName: preferredAssignor(group, environment.settingsOf(group.id).assignors).name,

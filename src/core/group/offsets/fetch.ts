@@ -30,7 +30,11 @@ export function fetchOffsets(
       lossEpoch: value.lossEpoch,
       isMovedBack: value.isMovedBack === true,
     };
-    return withExact({ topic, partition, error: undefined, ...found, ...loss }, value);
+    const progress = request.withProgress && {
+      unchangedSinceMs: entry?.unchangedSinceMs,
+      hasAdvanced: entry?.hasAdvanced,
+    };
+    return withExact({ topic, partition, error: undefined, ...found, ...loss, ...progress }, value);
   };
   const partitions: FetchedOffset[] = [];
   if (request.partitions !== null) {

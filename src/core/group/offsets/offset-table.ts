@@ -20,6 +20,10 @@ export interface TransactionalOffset {
 export interface OffsetEntry {
   /** Undefined if no offset is committed, or its deletion is. */
   value: OffsetValue | undefined;
+  /** The time of the commit that gave the offset its value. Compaction can make it later after a load. */
+  unchangedSinceMs: number;
+  /** Whether that commit is known to have raised the offset. */
+  hasAdvanced: boolean;
   /** Records of this key that were proposed and are not committed yet. */
   pendingCount: number;
   /** At most one for each producer, in the order of their records. */
@@ -92,7 +96,7 @@ export class OffsetTable {
       entry.value = undefined;
       entry.transactional = NO_TRANSACTIONS;
     } else if (producerId === undefined) {
-      entry.value = value;
+      setValue(entry, value);
       entry.transactional = superseded(entry.transactional);
     } else {
       const others = entry.transactional.filter((one) => one.producerId !== producerId);
@@ -113,7 +117,7 @@ export class OffsetTable {
     const { value } = entry.transactional[at] as TransactionalOffset;
     let earlier: readonly TransactionalOffset[] = entry.transactional.slice(0, at);
     if (isCommit && value !== undefined) {
-      entry.value = value;
+      setValue(entry, value);
       earlier = superseded(earlier);
     }
     const left = [...earlier, ...entry.transactional.slice(at + 1)];
@@ -129,7 +133,13 @@ export class OffsetTable {
     }
     let entry = partitions.get(partition);
     if (entry === undefined) {
-      entry = { value: undefined, pendingCount: 0, transactional: NO_TRANSACTIONS };
+      entry = {
+        value: undefined,
+        unchangedSinceMs: 0,
+        hasAdvanced: false,
+        pendingCount: 0,
+        transactional: NO_TRANSACTIONS,
+      };
       partitions.set(partition, entry);
     }
     return entry;
@@ -141,6 +151,16 @@ export class OffsetTable {
     partitions?.delete(partition);
     if (partitions?.size === 0) this.#topics.delete(topic);
   }
+}
+
+/** Clients repeat their commits while they are stuck, so only a new offset counts as a change. */
+function setValue(entry: OffsetEntry, value: OffsetValue): void {
+  const before = entry.value?.offset;
+  if (before !== value.offset) {
+    entry.unchangedSinceMs = value.commitTimestampMs;
+    entry.hasAdvanced = before !== undefined && before >= 0 && before < value.offset;
+  }
+  entry.value = value;
 }
 
 function superseded(offsets: readonly TransactionalOffset[]): readonly TransactionalOffset[] {

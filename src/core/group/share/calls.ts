@@ -109,6 +109,8 @@ export interface DescribedShareOffsets {
   readonly workersCount?: number;
   /** With `problems`. */
   readonly deadLetterTopic?: string | undefined;
+  /** Set if partitions are left out, because the caller may not describe their topics. */
+  readonly hasHiddenTopics?: boolean;
 }
 
 export interface AlterShareGroupOffsets {

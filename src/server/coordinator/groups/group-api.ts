@@ -49,6 +49,8 @@ export interface ListedGroups {
   readonly error: GroupError | undefined;
   /** Those that this broker coordinates. */
   readonly groups: readonly ListedGroup[];
+  /** Set if some groups have no coordinator, so that no broker lists them. */
+  readonly lacksCoordinator?: boolean;
 }
 
 export interface DeletedGroup extends DeleteGroupResult {

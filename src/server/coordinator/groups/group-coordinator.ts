@@ -54,6 +54,7 @@ import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { newInternalTopic } from "../new-internal-topic.ts";
 import { CoordinatorRuntime } from "../runtime.ts";
 import { checkConsumerHeartbeat } from "./consumer-checks.ts";
+import { type DeleteQueueOptions, deleteQueue } from "./delete-queue.ts";
 import type {
   DeletedGroup,
   FoundCoordinator,
@@ -86,6 +87,8 @@ export interface GroupCoordinatorOptions {
   readonly newLogStarts: () => LogStarts;
   /** Without it, transactional commits are refused. */
   readonly askPermission?: AskPermission;
+  /** Ends the pause of a deleted queue. */
+  readonly alterConfigs?: DeleteQueueOptions["alterConfigs"];
   /** Called after each change of a shard that has a share group. */
   readonly onShareGroups?: () => void;
 }
@@ -356,7 +359,7 @@ export class GroupCoordinator implements GroupApi {
         if (wanted.size === 0 || wanted.has(group.state)) groups.push(group);
       }
     }
-    return { error: this.#runtime.loadInProgress(), groups };
+    return { error: this.#runtime.loadInProgress(), groups, ...this.#runtime.gaps() };
   }
 
   describeGroups(groupIds: readonly string[]): Promise<readonly DescribedGroup[]> {
@@ -376,13 +379,22 @@ export class GroupCoordinator implements GroupApi {
     return Promise.all(
       groupIds.map(async (groupId): Promise<DeletedGroup> => {
         const shard = this.shardFor(groupId);
-        const error = writeRefusal(shard);
-        if (error !== undefined || "code" in shard) return { groupId, error };
-        const result = await shard.call("delete-group", (groups, token, now) =>
-          groups.deleteGroup(token, groupId, now),
-        );
-        return { groupId, ...result };
+        const isQueue = !("code" in shard) && shard.machine.typeOf(groupId) === "share";
+        const remove = () => this.#deleteGroup(groupId);
+        const { alterConfigs, image } = this.#options;
+        if (alterConfigs === undefined || !isQueue) return { groupId, ...(await remove()) };
+        return { groupId, error: await deleteQueue({ alterConfigs, image }, groupId, remove) };
       }),
+    );
+  }
+
+  /** Finds the shard again, because it may have closed while the controller was asked. */
+  async #deleteGroup(groupId: string): Promise<GroupResults["delete-group"]> {
+    const shard = this.shardFor(groupId);
+    const error = writeRefusal(shard);
+    if (error !== undefined || "code" in shard) return { error };
+    return await shard.call("delete-group", (groups, token, now) =>
+      groups.deleteGroup(token, groupId, now),
     );
   }
 

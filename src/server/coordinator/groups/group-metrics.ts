@@ -14,7 +14,7 @@ import { lagRecords, lagSeconds } from "../../../core/group/offsets/lag.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
 import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
 import { groupSources } from "../../../core/metadata/group-configs.ts";
-import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts";
 import { mayHold, topicSources } from "../../../core/metadata/image-configs.ts";
 import { type Offset, partitionKey, type TopicId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
@@ -29,12 +29,15 @@ export interface GroupMetricsOptions {
   readonly properties?: ReadonlyMap<string, string>;
   /** Groups of the partitions that this broker coordinates now. */
   readonly shards: () => Iterable<MeasuredShard>;
-  readonly ends: Pick<LogEnds, "refresh" | "highWatermark" | "timestamp" | "skippedCount">;
+  readonly ends: Pick<
+    LogEnds,
+    "refresh" | "logStartOffset" | "highWatermark" | "timestamp" | "skippedCount"
+  >;
 }
 
 type MeasuredShard = Pick<
   GroupShard,
-  "groupsCount" | "groupIds" | "measure" | "typeOf" | "dormancyOf"
+  "groupsCount" | "groupIds" | "measure" | "typeOf" | "dormancyOf" | "topicsOf"
 >;
 
 interface MeasuredPartition extends MeasuredOffset {
@@ -47,6 +50,8 @@ interface Measured {
   readonly generation: number;
   readonly membersCount: number;
   readonly partitions: readonly MeasuredPartition[];
+  /** The partitions that members subscribe to and have no offset in, with the offset 0. */
+  readonly uncommitted: readonly MeasuredPartition[];
 }
 
 /** A group with dormant offsets, whose unread records are held only for a while. */
@@ -96,7 +101,13 @@ export class GroupMetrics {
   async #collectGroups(set: SetGauge, shards: readonly MeasuredShard[]): Promise<void> {
     this.#sliceMs = this.#ports.clock.monotonicMs();
     const { expiring, groups } = await this.#measure(set, shards);
-    await this.#options.ends.refresh(wantedOf([...groups, ...expiring]));
+    await this.#options.ends.refresh(
+      wantedOf([
+        ...groups,
+        ...expiring,
+        ...groups.map(({ uncommitted }) => ({ partitions: uncommitted })),
+      ]),
+    );
     this.#sliceMs = this.#ports.clock.monotonicMs();
     for (const group of groups) {
       this.#show(set, group);
@@ -164,7 +175,12 @@ export class GroupMetrics {
           topics.add(one.topic);
           partitions.push({ ...one, topicId });
         }
-        if (shown) groups.push({ groupId, ...measured, partitions });
+        const subscribed = shown && measured.membersCount > 0 ? shard.topicsOf(groupId) : [];
+        // They have no series of their own, but the limit also bounds the work of a scrape.
+        const uncommitted = this.#uncommitted(subscribed, measured.offsets).filter(() =>
+          take(groupId, 1),
+        );
+        if (shown) groups.push({ groupId, ...measured, partitions, uncommitted });
         await this.#slice();
       }
     }
@@ -174,6 +190,20 @@ export class GroupMetrics {
     // Groups in use come first, and then the abandoned ones that ran longest.
     expiring.sort((a, b) => b.ranMs - a.ranMs);
     return { groups, expiring: expiring.filter(({ groupId }) => take(groupId, 1)) };
+  }
+
+  #uncommitted(
+    subscribed: readonly string[],
+    offsets: () => Iterable<MeasuredOffset>,
+  ): MeasuredPartition[] {
+    if (subscribed.length === 0) return [];
+    const committed = new Set(Array.from(offsets(), nameOf));
+    return subscribed.flatMap((topic) => {
+      const { id: topicId = "", partitions = [] } = topicByName(this.#options.image(), topic) ?? {};
+      return partitions
+        .map((_, partition) => ({ topic, topicId, partition, offset: 0 }))
+        .filter((one) => !committed.has(nameOf(one)));
+    });
   }
 
   #showExpiring(set: SetGauge, { groupId, partitions }: Expiring): void {
@@ -192,6 +222,14 @@ export class GroupMetrics {
     const sums = new Map<string, { offset: number; lag: number }>();
     const queueSeconds = new Map<string, number>();
     const nowMs = this.#ports.clock.wallMs();
+    const unknown = new Map<string, number>();
+    const noteUnknown = (topic: string) => unknown.set(topic, (unknown.get(topic) ?? 0) + 1);
+    for (const one of group.uncommitted) {
+      // A client with `latest` may have started after these records, so their number is not the lag.
+      const start = this.#options.ends.logStartOffset(one.topicId, one.partition);
+      const isEmpty = this.#options.ends.highWatermark(one.topicId, one.partition) === start;
+      if (!isEmpty && this.#lagOf(one, nowMs).records !== 0) noteUnknown(one.topic);
+    }
     let maxLag: number | undefined;
     let maxSeconds: number | undefined;
     for (const one of partitions) {
@@ -206,7 +244,7 @@ export class GroupMetrics {
         set("kafka_consumergroup_lag", labels, records);
         sum.lag += records;
         maxLag = Math.max(maxLag ?? 0, records);
-      }
+      } else noteUnknown(topic);
       if (seconds !== undefined) {
         const inSeconds = { group: groupId, topic, partition };
         set("kafka_consumergroup_group_lag_seconds", inSeconds, seconds);
@@ -219,8 +257,13 @@ export class GroupMetrics {
     for (const [topic, sum] of sums) {
       const labels = { consumergroup, topic };
       set("kafka_consumergroup_current_offset_sum", labels, sum.offset);
-      set("kafka_consumergroup_lag_sum", labels, sum.lag);
+      // A sum with unknown parts is a lower bound. Alerts can use that, but 0 would mean "caught up".
+      if (sum.lag > 0 || !unknown.has(topic)) set("kafka_consumergroup_lag_sum", labels, sum.lag);
     }
+    for (const [topic, count] of unknown) {
+      set("ottla_consumergroup_unknown_lag_partitions", { consumergroup, topic }, count);
+    }
+    if (maxLag === 0 && unknown.size > 0) return;
     const labels = { group: groupId };
     if (maxLag !== undefined) set("kafka_consumergroup_group_max_lag", labels, maxLag);
     if (maxSeconds !== undefined) {

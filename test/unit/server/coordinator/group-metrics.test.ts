@@ -107,6 +107,7 @@ describe("series about groups", () => {
       groupIds: () => ids,
       measure: () => group,
       dormancyOf: () => undefined,
+      topicsOf: () => [],
       typeOf: () => "classic" as const,
     };
     const machine = createMemoryPorts();

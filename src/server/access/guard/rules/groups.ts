@@ -3,6 +3,7 @@ import { type PartitionsResult, REFUSED } from "../../../../core/group/calls.ts"
 import type { ItemError } from "../../../../core/metadata/commands.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import { audited, errorsOf, partitionName, perItem, type Rules, screen } from "./rule.ts";
+import { withVisiblePartitions } from "./visible-partitions.ts";
 
 interface Named {
   readonly topic: string;
@@ -76,9 +77,11 @@ export const GROUP_RULES = {
     const error = rights.refusal("OffsetFetch", "describe", "group", request.groupId);
     if (error) return { error, partitions: [] };
     if (request.partitions === null) {
-      return merged(await broker.offsetFetch(request), (partitions) =>
-        partitions.filter(({ topic }) => rights.allows("describe", "topic", topic)),
-      );
+      const all = withVisiblePartitions(rights, await broker.offsetFetch(request));
+      const topics = all.topics?.filter((topic) => rights.allows("describe", "topic", topic));
+      return topics?.length === all.topics?.length
+        ? all
+        : { ...all, topics, hasHiddenTopics: true };
     }
     const { allowed, merge } = screen(request.partitions, ({ topic }) =>
       rights.refusal("OffsetFetch", "describe", "topic", topic),

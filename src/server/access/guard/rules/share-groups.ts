@@ -16,6 +16,7 @@ import {
 } from "../../../../core/model/queue-problems.ts";
 import type { Rights } from "../rights.ts";
 import { audited, partitionName, perItem, type Rules, screen } from "./rule.ts";
+import { withVisiblePartitions } from "./visible-partitions.ts";
 
 function refusedPartition({ topic, partition }: NamedPartition, error: ItemError) {
   return { topic, partition, topicId: undefined, error };
@@ -73,20 +74,19 @@ export const SHARE_GROUP_RULES = {
     if (error) return { error, partitions: [] };
     if (request.partitions === null) {
       const all = screened(rights, await broker.describeShareGroupOffsets(request));
-      const isVisible = ({ topic }: NamedPartition) => rights.allows("describe", "topic", topic);
       const isNamed = rights.allows("describe", "topic", all.deadLetterTopic ?? "");
       const deadLetterTopic = isNamed ? all.deadLetterTopic : undefined;
-      const partitions = all.partitions.filter(isVisible);
-      if (all.problems === undefined) return { ...all, deadLetterTopic, partitions };
+      const visible = withVisiblePartitions(rights, { ...all, deadLetterTopic });
+      if (all.problems === undefined) return visible;
       const mayRead = ({ topic }: QueueProblem) =>
         rights.allows("read", "group", request.groupId) && rights.allows("read", "topic", topic);
       const problems = all.problems.map((one) => (mayRead(one) ? one : withoutLastError(one)));
-      if (partitions.length < all.partitions.length) {
+      if (visible.hasHiddenTopics) {
         const message =
           "The queue reads topics that you may not describe, so its jobs cannot be counted.";
         problems.push(queueProblem("topics-hidden", message));
       }
-      return { ...all, deadLetterTopic, partitions, problems };
+      return { ...visible, problems };
     }
     const { allowed, merge } = screen(request.partitions, ({ topic }) =>
       rights.refusal(name, "describe", "topic", topic),

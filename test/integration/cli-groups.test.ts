@@ -211,10 +211,12 @@ describe("resets", () => {
     const all = (...words: readonly string[]) => reset("--all-topics", ...words);
     expect(await all("--to-earliest")).toEqual([
       ["orders", 0, 0],
+      ["orders", 1, 0],
       ["returns", 0, 5],
     ]);
     expect(await all("--to-latest")).toEqual([
       ["orders", 0, 20],
+      ["orders", 1, 20],
       ["returns", 0, 20],
     ]);
     expect(await all("--to-current")).toEqual([
@@ -228,13 +230,26 @@ describe("resets", () => {
     const tenth = new Date(FIRST_MS + 10_000).toISOString().slice(0, -1);
     expect(await all("--to-datetime", tenth)).toEqual([
       ["orders", 0, 10],
+      ["orders", 1, 10],
       ["returns", 0, 10],
     ]);
     expect(await all("--by-duration", "P1D")).toEqual([
       ["orders", 0, 0],
+      ["orders", 1, 0],
       ["returns", 0, 5],
     ]);
     expect(await committed("batch")).toEqual({ "orders-0": 8, "returns-0": 8 });
+  });
+
+  it("apply a dry run once, and are then outdated", async () => {
+    const { stderr } = await done("reset-offsets", "once", "-t", "returns", "--to-offset", "7");
+    const words = /--previewed \S+ --execute/.exec(stderr)?.[0].split(" ") ?? [];
+    await done("reset-offsets", "once", ...words);
+    expect(await committed("once")).toEqual({ "returns-0": 7 });
+    const again = await group("reset-offsets", "once", ...words);
+    expect([again.code, again.stderr]).toEqual([3, expect.stringContaining("PREVIEW_OUTDATED")]);
+    expect((await group("reset-offsets", "once", "--previewed", "returns")).code).toBe(2);
+    expect((await done("delete", "once")).stderr).toMatch(/1 committed offset.* 13 unread records/);
   });
 
   it("count a duration back from the cluster time, not from the command's clock", async () => {
@@ -473,7 +488,7 @@ it("a partition without a leader is named, and keeps nothing else from being sho
   });
   const { stdout } = await done("explain", "torn");
   expect(stdout).toContain("Partition alone-0 has no leader");
-  expect(stdout).toContain("lag is 17 records in 1 partition");
+  expect(stdout).toContain("lag is at least 17 records in 1 partition");
   await reader.until("it says why", () =>
     reader.stderr.includes("waiting for a leader of alone-0;"),
   );

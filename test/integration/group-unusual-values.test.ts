@@ -70,7 +70,7 @@ it("the command lists, describes, resets and deletes the group with the empty id
   expect(String((await group("list")).stdout)).toMatch(/^"" +- +Empty/m);
   expect(jsonLines((await group("describe", "", "--output", "json")).stdout)).toMatchObject([
     { groupId: "", partition: 0, currentOffset: 1, lag: 2 },
-    { groupId: "", partition: 1, currentOffset: null, lag: null },
+    { groupId: "", partition: 1, currentOffset: null, lag: 0 },
     { groupId: "", partition: 2, lag: 0 },
   ]);
   await group("reset-offsets", "", "--all-topics", "--to-latest", "--execute");

@@ -1,12 +1,12 @@
 /** The dialogs that change a group. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { idPath, send } from "../../lib/api.ts";
+import { idPath, type RequestError, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { Options } from "../../lib/command-line.ts";
 import type { Group, OffsetReset, ResetPlan } from "../../lib/contract.ts";
-import { count, number, shownId } from "../../lib/format.ts";
+import { count, NONE, number, printable, shownId } from "../../lib/format.ts";
 import { useResource } from "../../lib/resource.ts";
+import { done, type Result } from "../../lib/results.ts";
 import { href, navigate } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
@@ -14,6 +14,7 @@ import { Card } from "../../ui/layout.tsx";
 import { Loading } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
+import { asSentence, confirmPreview } from "./confirm-preview.ts";
 
 const TARGETS = [
   ["earliest", "The earliest offset"],
@@ -25,17 +26,19 @@ const TARGETS = [
 
 type Target = (typeof TARGETS)[number][0];
 
-/** The request's position and the command's option, or undefined while the amount is missing. */
-function positionOf(
-  type: Target,
-  amount: string,
-): readonly [OffsetReset["to"], Options] | undefined {
-  if (type === "earliest" || type === "latest") return [{ type }, { [`to-${type}`]: true }];
+/** The broker's errors name the fields of its API. These say the same in the form's terms. */
+const FIELD_ERRORS: Readonly<Record<string, string>> = {
+  "to.timestampMs": "Choose a time from 1970 on.",
+  "to.offset": "Enter an offset of 0 or more.",
+};
+
+/** Undefined while the amount is missing. */
+function positionOf(type: Target, amount: string): OffsetReset["to"] {
+  if (type === "earliest" || type === "latest") return { type };
   const value = type === "timestamp" ? Date.parse(amount) : Number(amount);
   if (amount === "" || !Number.isSafeInteger(value)) return undefined;
-  if (type === "offset") return [{ type, offset: value }, { "to-offset": value }];
-  if (type === "shift") return [{ type, by: value }, { "shift-by": value }];
-  return [{ type, timestampMs: value }, { "to-datetime": new Date(value).toISOString() }];
+  if (type === "offset") return { type, offset: value };
+  return type === "shift" ? { type, by: value } : { type, timestampMs: value };
 }
 
 function HasMembers({ group }: { group: Group }): VNode | null {
@@ -51,7 +54,7 @@ export function ResetOffsets({ group }: { group: Group }): VNode {
   const [topic, setTopic] = useState("");
   const [type, setType] = useState<Target>("earliest");
   const [amount, setAmount] = useState("");
-  const [to, flag] = positionOf(type, amount) ?? [];
+  const to = positionOf(type, amount);
   const target = idPath("groups", group.groupId, "/reset-offsets");
   const reset =
     to && ({ to, topics: topic === "" ? undefined : [{ topic }] } satisfies OffsetReset);
@@ -61,32 +64,23 @@ export function ResetOffsets({ group }: { group: Group }): VNode {
     async () => (reset && !active ? await send<ResetPlan>("POST", target, reset) : null),
     { everyMs: Infinity },
   );
-  async function run(): Promise<string> {
-    const { offsets } = await send<ResetPlan>("POST", target, { ...reset, execute: true });
-    return `Reset the offsets of ${count(offsets.length, "partition")}.`;
-  }
-  const topics = [...new Set(group.partitions.map((each) => each.topic))];
+  const previewed = preview.error === undefined ? preview.value?.preview : undefined;
   const command =
-    flag &&
-    ottla("group reset-offsets", [group.groupId], {
-      ...(topic === "" ? { "all-topics": true } : { topic }),
-      ...flag,
-      execute: true,
-    });
+    previewed && ottla("group reset-offsets", [group.groupId], { previewed, execute: true });
   return (
     <ActionDialog
       kind="wide"
       title="Reset offsets"
       action="Reset offsets"
-      disabled={!preview.value || preview.error !== undefined}
+      disabled={previewed === undefined}
       command={command}
-      run={run}
+      run={() => confirmPreview<ResetPlan>(target, { previewed, execute: true })}
     >
       <HasMembers group={group} />
       <div class="fields">
         <Select
           label="Topic"
-          options={[["", "All topics"], ...topics.map((name) => [name, name] as const)]}
+          options={[["", "All topics"], ...group.topics.map((name) => [name, name] as const)]}
           value={topic}
           onChange={setTopic}
         />
@@ -116,9 +110,15 @@ export function ResetOffsets({ group }: { group: Group }): VNode {
           />
         )}
       </div>
+      {previewed !== undefined && preview.value?.hasHiddenTopics && (
+        <Notice tone="warn">
+          The group keeps its offsets in topics that you may not describe.
+        </Notice>
+      )}
       {preview.error ? (
         <Notice tone="bad" alert>
-          {preview.error.message}
+          {FIELD_ERRORS[(preview.error as RequestError).field ?? ""] ??
+            printable(asSentence(preview.error.message))}
         </Notice>
       ) : preview.value === undefined ? (
         <Loading />
@@ -130,15 +130,12 @@ export function ResetOffsets({ group }: { group: Group }): VNode {
 }
 
 function Preview({ plan: { offsets } }: { plan: ResetPlan }): VNode {
-  const moves = offsets.map(
-    ({ currentOffset, newOffset }) => newOffset - (currentOffset ?? newOffset),
-  );
-  const total = (sign: number): number =>
-    moves.reduce((sum, move) => sum + Math.max(0, sign * move), 0);
+  const total = (field: "repeated" | "skipped"): number =>
+    offsets.reduce((sum, each) => sum + each[field], 0);
   return (
     <Card
       title="Preview"
-      aside={`${count(total(-1), "record")} read again · ${number(total(1))} skipped`}
+      aside={`${count(total("repeated"), "record")} read again · ${number(total("skipped"))} skipped`}
     >
       <Table
         label="New offsets"
@@ -156,7 +153,7 @@ function Preview({ plan: { offsets } }: { plan: ResetPlan }): VNode {
           {
             title: "Committed",
             number: true,
-            cell: ({ currentOffset }) => number(currentOffset),
+            cell: ({ currentOffset }) => (currentOffset === null ? NONE : number(currentOffset)),
           },
           {
             title: "New offset",
@@ -178,9 +175,9 @@ function Preview({ plan: { offsets } }: { plan: ResetPlan }): VNode {
 export function DeleteGroup({ group }: { group: Group }): VNode {
   const { groupId } = group;
   const [typed, setTyped] = useState("");
-  async function run(): Promise<string> {
+  async function run(): Promise<Result> {
     await send("DELETE", idPath("groups", groupId));
-    return `Deleted group ${shownId(groupId)}.`;
+    return done(`Deleted group ${shownId(groupId)}.`);
   }
   return (
     <ActionDialog
@@ -193,7 +190,7 @@ export function DeleteGroup({ group }: { group: Group }): VNode {
       onDone={() => navigate(href(["groups"]), { replace: true })}
     >
       <HasMembers group={group} />
-      <Notice tone="bad">This deletes the group's committed offsets. It cannot be undone.</Notice>
+      <Notice tone="bad">{printable(group.deletionLoss)} This cannot be undone.</Notice>
       <TextField label="Type the group's id to confirm" value={typed} onChange={setTyped} />
     </ActionDialog>
   );

@@ -4,22 +4,34 @@ import type { GroupPage } from "../../lib/contract.ts";
 import { number, shownId } from "../../lib/format.ts";
 import { groupHref } from "../../lib/router.ts";
 import { Pager } from "../../ui/paging.tsx";
+import { Empty } from "../../ui/states.tsx";
 import { Meter, Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
-import { GROUP_STATES, GROUP_TYPES, GroupStateBadge } from "./group.tsx";
+import { GROUP_TYPES, GroupStateBadge, stateOf, TotalLag } from "./group.tsx";
 
 export function MissingGroups({
   page,
+  children = "A coordinator did not answer, so some groups are missing.",
 }: {
   page: Pick<GroupPage, "complete"> | undefined;
+  children?: string;
 }): VNode | null {
   if (page?.complete !== false) return null;
-  return <Notice tone="warn">A coordinator did not answer, so some groups are missing.</Notice>;
+  return <Notice tone="warn">{children}</Notice>;
+}
+
+/** In place of "no groups", which an incomplete list cannot claim. */
+export function NoneListed(): VNode {
+  return (
+    <Empty icon="groups" tone="neutral" title="The list is incomplete">
+      None of the groups that could be read belongs here.
+    </Empty>
+  );
 }
 
 export function GroupTable(props: { page: GroupPage; lagTitle?: string }): VNode {
   const { page, lagTitle = "Lag" } = props;
-  const largest = Math.max(...page.groups.map(({ lag }) => lag ?? 0));
+  const largest = Math.max(...page.groups.map(({ knownLag }) => knownLag));
   return (
     <>
       <Table
@@ -47,15 +59,19 @@ export function GroupTable(props: { page: GroupPage; lagTitle?: string }): VNode
           },
           {
             title: "State",
-            sort: (row) => GROUP_STATES[row.state][1],
+            sort: (row) => stateOf(row)[1],
             whole: true,
-            cell: ({ state }) => <GroupStateBadge state={state} />,
+            cell: (row) => <GroupStateBadge group={row} />,
           },
           {
             title: "Topics",
             sort: (row) => row.topics[0],
             wideOnly: true,
-            cell: ({ topics }) => <span class="soft">{topics.slice(0, 20).join(", ")}</span>,
+            cell: ({ hasHiddenTopics, topics }) => (
+              <span class="soft">
+                {[...topics.slice(0, 20), ...(hasHiddenTopics ? ["hidden topics"] : [])].join(", ")}
+              </span>
+            ),
           },
           {
             title: "Members",
@@ -67,12 +83,12 @@ export function GroupTable(props: { page: GroupPage; lagTitle?: string }): VNode
           {
             title: lagTitle,
             narrowTitle: "Lag",
-            sort: (row) => row.lag,
+            sort: (row) => row.lag ?? (row.knownLag || null),
             number: true,
-            cell: ({ lag }) => (
+            cell: (row) => (
               <>
-                {number(lag)}
-                <Meter value={lag ?? 0} max={largest} />
+                <TotalLag group={row} />
+                <Meter value={row.knownLag} max={largest} />
               </>
             ),
           },

@@ -2,9 +2,16 @@
 import type { VNode } from "preact";
 import { idPath, isNotFound } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { Group, GroupMember, GroupState, GroupType } from "../../lib/contract.ts";
-import { duration, number, printable, shownId, UNKNOWN } from "../../lib/format.ts";
+import type {
+  Group,
+  GroupMember,
+  GroupState,
+  GroupSummary,
+  GroupType,
+} from "../../lib/contract.ts";
+import { duration, NONE, number, printable, shownId } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
+import { needs, type Operation, useRights } from "../../lib/rights.ts";
 import { applicationHref, href, hrefWith, param, queueHref, topicHref } from "../../lib/router.ts";
 import { noneVisible } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
@@ -12,11 +19,13 @@ import { Command } from "../../ui/code.tsx";
 import { Card, Page, Stats, Tabs } from "../../ui/layout.tsx";
 import { Pager, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
-import { Badge, Meter, Notice, type Tone } from "../../ui/status.tsx";
+import { Badge, Meter, Notice, Outdated, type Tone, Unknown } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { DeleteGroup, ResetOffsets } from "./dialogs.tsx";
 
 const BACK = { label: "Groups", href: href(["groups"]) };
+const NO_LOG = "The partition's leader did not answer, or you may not describe its topic.";
+const NO_OFFSET = "There are records, and the group has no offset here.";
 const LISTED_PARTITIONS = 50;
 /** The page refreshes, so the age of an event says more than its time. */
 const TIME_AND_AGE = /(?:at )?\d{4}-[\d-]+T[\d:.]+Z \(([^)]+ ago)\)/g;
@@ -25,7 +34,7 @@ const GOOD_FINDINGS = ["done"];
 const PLAIN_FINDINGS = ["done", "waiting", "idle-members", "no-partitions", "migrating"];
 
 export const GROUP_STATES: Readonly<Record<GroupState, readonly [Tone, string]>> = {
-  Stable: ["good", "Stable"],
+  Stable: ["neutral", "Stable"],
   PreparingRebalance: ["warn", "Rebalancing"],
   CompletingRebalance: ["warn", "Assigning"],
   Assigning: ["warn", "Computing"],
@@ -40,8 +49,29 @@ export const GROUP_TYPES: Readonly<Record<GroupType, string>> = {
   share: "Share",
 };
 
-export function GroupStateBadge({ state }: { state: GroupState }): VNode {
-  const [tone, label] = GROUP_STATES[state];
+type Standing = Pick<GroupSummary, "state" | "progress">;
+
+/** Kafka's Stable only means that the members agree, so it is green only while work is being finished. */
+export function stateOf({ progress, state }: Standing): readonly [Tone, string] {
+  if (state !== "Stable" || progress === "unknown") return GROUP_STATES[state];
+  return progress === "stalled" ? ["warn", "Not moving"] : ["good", "Stable"];
+}
+
+export function TotalLag({
+  group,
+}: {
+  group: Pick<GroupSummary, "lag" | "knownLag" | "hasHiddenTopics">;
+}): VNode {
+  if (group.lag !== null) return <>{number(group.lag)}</>;
+  const why = group.hasHiddenTopics
+    ? "The group reads topics that you may not describe."
+    : "An offset is not committed yet, or could not be read.";
+  if (group.knownLag === 0) return <Unknown why={why} />;
+  return <span title={why}>at least {number(group.knownLag)}</span>;
+}
+
+export function GroupStateBadge({ group }: { group: Standing }): VNode {
+  const [tone, label] = stateOf(group);
   return (
     <Badge tone={tone} dot>
       {label}
@@ -52,6 +82,9 @@ export function GroupStateBadge({ state }: { state: GroupState }): VNode {
 export function GroupView({ id }: { id: string }): VNode {
   const resource = useApi<Group>(idPath("groups", id), pageQuery(), 2000);
   const group = resource.value;
+  const rights = useRights("group", id);
+  const lacking = (operation: Operation): string | undefined =>
+    rights.isKnown && !rights.may(operation) ? needs(operation, "group", id) : undefined;
   const showsMembers = param("tab") === "members";
   if (isNotFound(resource.error)) {
     return (
@@ -64,7 +97,13 @@ export function GroupView({ id }: { id: string }): VNode {
     <Page
       title={shownId(id)}
       back={BACK}
-      badges={group && <GroupStateBadge state={group.state} />}
+      badges={
+        group && (
+          <Outdated value={resource.error !== undefined}>
+            <GroupStateBadge group={group} />
+          </Outdated>
+        )
+      }
       summary={
         group &&
         [
@@ -90,8 +129,14 @@ export function GroupView({ id }: { id: string }): VNode {
               iconOnly
               label="Delete group"
               href={hrefWith({ dialog: "delete" })}
+              unavailable={lacking("delete")}
             />
-            <Button icon="rewind" label="Reset offsets" href={hrefWith({ dialog: "reset" })} />
+            <Button
+              icon="rewind"
+              label="Reset offsets"
+              href={hrefWith({ dialog: "reset" })}
+              unavailable={lacking("read")}
+            />
           </>
         )
       }
@@ -104,15 +149,18 @@ export function GroupView({ id }: { id: string }): VNode {
               stats={[
                 {
                   label: "Lag",
-                  value: number(value.lag),
-                  unit: value.lag === 1 ? "record" : "records",
+                  value: <TotalLag group={value} />,
+                  unit: value.lag === null ? "" : value.lag === 1 ? "record" : "records",
                 },
                 {
                   label: value.total > value.limit ? "Time behind, this page" : "Time behind",
-                  value: value.lagMs === 0 ? "None" : duration(value.lagMs),
+                  value: value.lagMs === 0 ? "None" : <TimeBehind ms={value.lagMs} />,
                 },
                 { label: "Members", value: number(value.members.length) },
-                { label: "Partitions", value: number(value.total) },
+                {
+                  label: "Partitions",
+                  value: `${value.hasHiddenTopics ? "at least " : ""}${number(value.total)}`,
+                },
               ]}
             />
             <Tabs
@@ -132,6 +180,11 @@ export function GroupView({ id }: { id: string }): VNode {
       {group && param("dialog") === "delete" && <DeleteGroup group={group} />}
     </Page>
   );
+}
+
+function TimeBehind({ ms }: { ms: number | null }): VNode {
+  if (ms !== null) return <>{duration(ms)}</>;
+  return <Unknown why="The oldest unread record is not known, or you may not read it." />;
 }
 
 function Findings({ group: { findings } }: { group: Group }): VNode | null {
@@ -194,22 +247,27 @@ function Offsets({ group }: { group: Group }): VNode {
             sort: (row) => row.currentOffset,
             number: true,
             wideOnly: true,
-            cell: ({ currentOffset }) => number(currentOffset),
+            cell: ({ currentOffset }) => (currentOffset === null ? NONE : number(currentOffset)),
           },
           {
             title: "Log end",
             sort: (row) => row.logEndOffset,
             number: true,
             wideOnly: true,
-            cell: ({ logEndOffset }) => number(logEndOffset),
+            cell: ({ logEndOffset }) =>
+              logEndOffset === null ? <Unknown why={NO_LOG} /> : number(logEndOffset),
           },
           {
             title: "Lag",
             sort: (row) => row.lag,
             number: true,
-            cell: ({ lag }) => (
+            cell: ({ lag, logEndOffset }) => (
               <>
-                {number(lag)}
+                {lag === null ? (
+                  <Unknown why={logEndOffset === null ? NO_LOG : NO_OFFSET} />
+                ) : (
+                  number(lag)
+                )}
                 <Meter value={lag ?? 0} max={largest} />
               </>
             ),
@@ -219,7 +277,8 @@ function Offsets({ group }: { group: Group }): VNode {
             sort: (row) => row.lagMs,
             number: true,
             wideOnly: true,
-            cell: ({ lagMs }) => (lagMs === 0 ? <span class="soft">None</span> : duration(lagMs)),
+            cell: ({ lagMs }) =>
+              lagMs === 0 ? <span class="soft">None</span> : <TimeBehind ms={lagMs} />,
           },
           {
             title: isShared ? "Workers" : "Consumer",
@@ -232,7 +291,7 @@ function Offsets({ group }: { group: Group }): VNode {
                   ).length,
                 )
               ) : memberId === null ? (
-                <span class="soft">{UNKNOWN}</span>
+                <span class="soft">{NONE}</span>
               ) : (
                 <span title={memberId}>{printable(clients.get(memberId) || memberId)}</span>
               ),

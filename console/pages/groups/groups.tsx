@@ -12,7 +12,7 @@ import { Card, Page } from "../../ui/layout.tsx";
 import { ListSearch, NoMatch, pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
 import { GROUP_STATES, GROUP_TYPES, GroupView } from "./group.tsx";
-import { GroupTable, MissingGroups } from "./group-table.tsx";
+import { GroupTable, MissingGroups, NoneListed } from "./group-table.tsx";
 
 const STATE_OPTIONS = [
   ["", "All states"] as const,
@@ -56,6 +56,7 @@ function GroupList(): VNode {
         <Loaded resource={resource}>
           {(page) => {
             if (page.total > 0) return <GroupTable page={page} />;
+            if (!page.complete) return <NoneListed />;
             if (search !== undefined || state !== undefined || type !== undefined)
               return <NoMatch noun="group" />;
             return (

@@ -9,7 +9,7 @@ import { Button } from "../../ui/button.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { pageQuery } from "../../ui/paging.tsx";
 import { Empty, Loaded } from "../../ui/states.tsx";
-import { GroupTable, MissingGroups } from "../groups/group-table.tsx";
+import { GroupTable, MissingGroups, NoneListed } from "../groups/group-table.tsx";
 import { Holds } from "./holds.tsx";
 
 /** The broker reads the offsets of every group to find those of one topic. */
@@ -25,12 +25,16 @@ export function Consumers(props: { topic: Topic }): VNode {
   return (
     <>
       <Holds topic={props.topic} />
-      <MissingGroups page={resource.value} />
+      <MissingGroups page={resource.value}>
+        Some groups may be missing: their coordinator did not answer, or you may not describe them.
+      </MissingGroups>
       <Card>
         <Loaded resource={resource}>
           {(page) =>
             page.total > 0 ? (
               <GroupTable page={page} lagTitle="Lag in this topic" />
+            ) : !page.complete ? (
+              <NoneListed />
             ) : (
               <Empty icon="groups" title={none} actions={setUp}>
                 A group appears here once it is assigned a partition or has committed an offset.

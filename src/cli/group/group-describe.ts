@@ -1,6 +1,8 @@
 /** Output of `group describe`: Kafka's columns, or one JSON object per line. */
 
 import { type GroupFacts, shownGroup } from "../../api/services/inspect/group-facts.ts";
+import { isStalled, isUncommitted } from "../../api/services/inspect/group-progress.ts";
+import { list, nameOf } from "../../api/services/inspect/group-wording.ts";
 import type { GroupState, GroupType } from "../../client/index.ts";
 import {
   type Cell,
@@ -36,13 +38,28 @@ export async function printGroups(
 }
 
 /** Explains why a table is empty or has gaps. */
-function tellOf({ group, partitions }: GroupFacts, view: DescribeView): void {
+function tellOf(facts: GroupFacts, view: DescribeView): void {
+  const { group, hasHiddenTopics, partitions } = facts;
   const { groupId, members, state } = group;
   const title = `${group.type === "share" ? "Share" : "Consumer"} group ${shownGroup(groupId)}`;
   if (members.length === 0 && view !== "state") note(`${title} has no active members.`);
   if (isRebalancing(state)) note(`${title} is rebalancing.`);
-  if ((view === "offsets" || view === "verbose") && partitions.length === 0) {
-    note(`${title} has no committed offsets.`);
+  const stalled = partitions.filter(
+    (one) => state === "Stable" && isStalled(facts, one, Date.now()),
+  );
+  if (stalled.length > 0) {
+    note(
+      `warning: ${title} is not moving in ${list(stalled.map(nameOf))}; see ottla group explain.`,
+    );
+  }
+  if (view !== "offsets" && view !== "verbose") return;
+  if (hasHiddenTopics) note(`${title} reads topics that you may not describe. They are left out.`);
+  else if (partitions.length === 0) note(`${title} has no committed offsets.`);
+  const unread = partitions.filter(isUncommitted);
+  if (unread.length > 0) {
+    note(
+      `${title} has no offset in ${list(unread.map(nameOf))}. There are records, so its lag is unknown.`,
+    );
   }
 }
 

@@ -38,11 +38,14 @@ interface ResetOptions extends ClusterOptions, OutputOptions, GroupOption {
   readonly byDuration?: number;
   readonly shiftBy?: number;
   readonly fromFile?: string;
+  readonly previewed?: string;
   readonly dryRun?: true;
   readonly execute?: true;
   readonly export?: true;
 }
 
+/** A longer plan is better applied with --export and --from-file. */
+const PREVIEW_CHARACTERS = 4_000;
 const OFFSET_MOST = Number.MAX_SAFE_INTEGER;
 
 export function registerReset(group: Command): void {
@@ -57,9 +60,7 @@ export function registerReset(group: Command): void {
           collect,
         )
         .addOption(
-          new Option("--all-topics", "reset every topic that the group has offsets for").conflicts(
-            "topic",
-          ),
+          new Option("--all-topics", "reset every topic that the group reads").conflicts("topic"),
         )
         .option("--to-earliest", "reset to the log start offset")
         .option("--to-latest", "reset to the log end offset")
@@ -91,6 +92,12 @@ export function registerReset(group: Command): void {
         )
         .addOption(
           new Option(
+            "--previewed <plan>",
+            "apply exactly the offsets of a dry run, unless the group's offsets or the topics have changed",
+          ).conflicts(["topic", "allTopics", "allGroups"]),
+        )
+        .addOption(
+          new Option(
             "--dry-run",
             "show the new offsets without committing them (default)",
           ).conflicts("execute"),
@@ -105,7 +112,8 @@ export function registerReset(group: Command): void {
           "after",
           `
 The group must have no members, because they would overwrite the new offsets with their next commit.
-An offset outside the log is clamped to the log start or end offset.
+An offset outside the log is clamped to the log start or end offset. --execute computes the offsets
+anew; to commit those of a dry run, use the --previewed option that it prints.
 
 If one of several groups cannot be reset, it is reported, the others are reset, and the exit code is
 not 0.
@@ -128,13 +136,16 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
     throw new UsageError("specify the groups to reset: their names, or --all-groups");
   }
   const scopes = options.topic?.map(topicScope);
-  if (options.fromFile === undefined && scopes === undefined && options.allTopics === undefined) {
+  if (given !== undefined && scopes === undefined && options.allTopics === undefined) {
     throw new UsageError("specify what to reset: --topic, --all-topics or --from-file");
   }
   if (named.length !== 1 && (options.fromFile !== undefined || options.export)) {
     throw new UsageError(
       "--from-file and --export require exactly one group, because the file has no group column",
     );
+  }
+  if (named.length !== 1 && options.previewed !== undefined) {
+    throw new UsageError("--previewed requires exactly one group");
   }
   const file = options.fromFile === undefined ? undefined : await readOffsetsFile(options.fromFile);
   await withAdmin(options, async (admin) => {
@@ -147,15 +158,31 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
           }
         : given;
     const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
+    const previews: string[] = [];
     const resetOne = async (groupId: string): Promise<readonly MovedOffset[]> => {
       const execute = options.execute === true;
-      const wanted = { groupId, topics, scopes, offsets: file, target, execute };
+      const { previewed } = options;
+      const wanted = { groupId, topics, scopes, offsets: file, previewed, target, execute };
       const plan = await resetOffsets(admin, wanted).catch(inTermsOfFlags);
-      return plan.map(({ newLag: _newLag, ...each }) => ({ groupId, ...each }));
+      previews.push(plan.preview);
+      if (plan.hasHiddenTopics) {
+        note(
+          `warning: group ${shownGroup(groupId)} keeps its offsets in topics that you may not describe`,
+        );
+      }
+      if (execute && plan.outcome === "nothing" && options.output !== "json") note(plan.message);
+      return plan.offsets.map(({ currentOffset, newOffset, note, partition, topic }) => ({
+        groupId,
+        topic,
+        partition,
+        currentOffset,
+        newOffset,
+        note,
+      }));
     };
     const [only] = named;
     if (only !== undefined && named.length === 1) {
-      await print(await resetOne(only), options);
+      await print(await resetOne(only), options, previews[0]);
       return;
     }
     const groupIds = named.length > 0 ? named : await emptyGroups(admin);
@@ -176,6 +203,7 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
 function inTermsOfFlags(thrown: unknown): never {
   const { code, field, message } = toOttlaError(thrown);
   if (code !== "INVALID_REQUEST") throw thrown;
+  if (field === "previewed") throw new UsageError(`--${message}`);
   if (field === "to") throw new UsageError(`--shift-by: ${message}`);
   throw field === "topics" ? new UsageError(`--all-topics: ${message}; specify --topic`) : thrown;
 }
@@ -188,9 +216,9 @@ async function emptyGroups(admin: Admin): Promise<readonly string[]> {
 type MovedOffset = PlannedOffset & { readonly groupId: string };
 type GivenTarget = ResetTarget | { readonly type: "duration"; readonly ms: number };
 
-/** Undefined if the offsets come from a file. */
+/** Undefined if the offsets come from a file or a preview. */
 function targetOf(options: ResetOptions): GivenTarget | undefined {
-  const given: (GivenTarget | "file")[] = [];
+  const given: (GivenTarget | "listed")[] = [];
   if (options.toEarliest) given.push({ type: "earliest" });
   if (options.toLatest) given.push({ type: "latest" });
   if (options.toCurrent) given.push({ type: "current" });
@@ -200,17 +228,22 @@ function targetOf(options: ResetOptions): GivenTarget | undefined {
   }
   if (options.byDuration !== undefined) given.push({ type: "duration", ms: options.byDuration });
   if (options.shiftBy !== undefined) given.push({ type: "shift", by: options.shiftBy });
-  if (options.fromFile !== undefined) given.push("file");
+  if (options.fromFile !== undefined) given.push("listed");
+  if (options.previewed !== undefined) given.push("listed");
   const [target] = given;
   if (target === undefined || given.length > 1) {
     throw new UsageError(
-      "specify exactly one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime, --by-duration, --shift-by or --from-file",
+      "specify exactly one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime, --by-duration, --shift-by, --from-file or --previewed",
     );
   }
-  return target === "file" ? undefined : target;
+  return target === "listed" ? undefined : target;
 }
 
-async function print(plan: readonly MovedOffset[], options: ResetOptions): Promise<void> {
+async function print(
+  plan: readonly MovedOffset[],
+  options: ResetOptions,
+  preview?: string,
+): Promise<void> {
   const executed = options.execute === true;
   if (options.export) {
     for (const { newOffset, partition, topic } of plan) {
@@ -232,5 +265,11 @@ async function print(plan: readonly MovedOffset[], options: ResetOptions): Promi
     each.note,
   ]);
   await writeLine(formatTable(head, rows));
-  if (!executed) note("Dry run: nothing was changed. Add --execute to commit these offsets.");
+  if (executed) return;
+  note("Dry run: nothing was changed. Add --execute to compute the offsets again and commit them.");
+  if (preview !== undefined && preview.length <= PREVIEW_CHARACTERS) {
+    note(
+      `To commit exactly these, replace the topics and the target with: --previewed ${preview} --execute`,
+    );
+  }
 }

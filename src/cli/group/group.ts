@@ -1,14 +1,15 @@
 /** `ottla group ...`: consumer groups, with the options and columns of Kafka's tools. */
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { deletionLoss } from "../../api/services/inspect/group-deletion.ts";
 import { explainGroup } from "../../api/services/inspect/group-explain.ts";
 import {
+  availableFacts,
   factsToExplain,
   findGroup,
   groupFacts,
-  groupPositions,
   shownGroup,
 } from "../../api/services/inspect/group-facts.ts";
-import { keyOf } from "../../client/admin/log-offsets.ts";
+import { keyOf, LEADER_MS } from "../../client/admin/log-offsets.ts";
 import type {
   Admin,
   GroupState,
@@ -200,7 +201,8 @@ async function describeOnce(
   options: Options,
 ): Promise<void> {
   const ids = groupIds.length > 0 ? groupIds : await allIds(admin);
-  if (ids.length === 0) note("There are no consumer groups.");
+  // After an incomplete listing, there may be some.
+  if (ids.length === 0 && !process.exitCode) note("There are no consumer groups.");
   await printGroups(await groupFacts(admin, ids), view, options.output);
 }
 
@@ -258,7 +260,8 @@ function registerDelete(group: Command): void {
     .addHelpText(
       "after",
       `
-Only groups without members are deleted; the others are reported, and the exit code is 3.
+Only groups without members are deleted; the others are reported, and the exit code is 3. A queue's
+pause ends with its group, and its other settings stay.
 
 Examples:
   $ ottla group delete billing
@@ -272,6 +275,12 @@ Examples:
       }
       await withAdmin(options, async (admin) => {
         const groupIds = named.length > 0 ? named : await allIds(admin, ["Empty"]);
+        const before = await availableFacts(admin, groupIds, {
+          nowMs: Date.now(),
+          timeoutMs: LEADER_MS,
+          // The deletion reports each group's error itself.
+        }).catch(() => []);
+        const losses = new Map(before.map((facts) => [facts.group.groupId, deletionLoss(facts)]));
         for (const groupId of groupIds) {
           try {
             await admin.deleteGroups([groupId]);
@@ -283,9 +292,15 @@ Examples:
           }
           if (options.output === "json") await writeJson({ groupId, deleted: true });
           else await writeLine(`group ${shownGroup(groupId)} deleted`);
+          if (options.output !== "json")
+            note(losses.get(groupId) ?? "Its offsets could not be read first.");
           // Deleting a group needs no right to read its settings.
           const settings = await admin.describeGroupConfigs(groupId).catch(() => []);
-          if (settings.some(({ source }) => source === "DYNAMIC_GROUP_CONFIG")) {
+          if (
+            settings.some(
+              ({ key, source }) => source === "DYNAMIC_GROUP_CONFIG" && key !== "share.paused",
+            )
+          ) {
             note(
               `Its settings remain. To remove them, run: ottla queue delete ${shownGroup(groupId)}`,
             );
@@ -330,7 +345,7 @@ Examples:
             "the offsets of a share group are deleted for whole topics: specify no partitions",
           );
         }
-        const committed = await groupPositions(admin, { groupId, type });
+        const { positions: committed } = await admin.describeGroupPositions(groupId, { type });
         const wanted: TopicPartition[] = scopes.flatMap(({ partitions, topic }) =>
           partitions === undefined
             ? committed.filter((each) => each.topic === topic)

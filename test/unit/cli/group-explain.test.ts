@@ -53,7 +53,7 @@ function metadata(number: number, leader = 1) {
   };
 }
 
-function explained(
+function explanation(
   group: Partial<GroupDescription>,
   partitions: readonly GroupPartition[] = [],
   change: Partial<GroupFacts> = {},
@@ -71,8 +71,10 @@ function explained(
     ...group,
   };
   const facts = { group: described, partitions, subscribed: [], unknownTopics: [], ...change };
-  return explainGroup(facts, NOW_MS).findings;
+  return explainGroup(facts, NOW_MS);
 }
+
+const explained = (...given: Parameters<typeof explanation>) => explanation(...given).findings;
 
 const kinds = (findings: readonly { readonly kind: string }[]) => findings.map(({ kind }) => kind);
 
@@ -187,9 +189,10 @@ describe("that it does move", () => {
   });
 
   test("because it commits", () => {
-    const findings = explained({}, [partition({ lag: 3, logEndOffset: 53 })]);
+    const moved = { unchangedSinceMs: NOW_MS - 1_000, hasAdvanced: true };
+    const findings = explained({}, [partition({ lag: 3, logEndOffset: 53, ...moved })]);
     expect(findings.map(({ sentence }) => sentence)).toEqual([
-      "The group is making progress: the lag is 3 records in 1 partition, and the last commit there was at 2026-01-31T11:59:59.000Z (1 s ago).",
+      "The group is making progress: the lag is 3 records in 1 partition, and an offset there last rose at 2026-01-31T11:59:59.000Z (1 s ago).",
     ]);
   });
 });
@@ -204,6 +207,46 @@ test.each([
   const blockedBy = { ...open, producerId: 1, startOffset: 0, startedAtMs: 0 };
   const facts = { offsetsHolder: { ...open, startTimestampMs: 0 } } as Partial<GroupFacts>;
   const findings = explained({}, [partition({ blockedBy })], facts);
-  const ends = findings.flatMap(({ sentence }) => sentence.split("transaction abort ").slice(1));
+  const ends = findings.flatMap(({ sentence }) =>
+    sentence.split("transaction abort --started-at-ms 0 ").slice(1),
+  );
   expect(ends).toEqual([`${end}.`, `${end}.`]);
+});
+
+describe("progress", () => {
+  const behind = { lag: 3, logEndOffset: 53 };
+  const rose = { ...behind, unchangedSinceMs: NOW_MS - 5_000, hasAdvanced: true };
+  const repeats = { ...rose, unchangedSinceMs: NOW_MS - MINUTE_MS };
+  const uncommitted = { partition: 1, currentOffset: null, committedAtMs: null, lag: null };
+
+  test.each<[string, Partial<GroupPartition>[], string]>([
+    ["no lag", [{}], "caught-up"],
+    ["a rising offset", [rose], "advancing"],
+    ["the same offset again and again", [repeats], "stalled"],
+    [
+      "the same offset, and a record that has just arrived",
+      [{ ...repeats, isRecent: true }],
+      "unknown",
+    ],
+    ["a first commit", [{ ...rose, hasAdvanced: false }], "unknown"],
+    ["a commit at an older coordinator", [behind], "unknown"],
+    ["one stuck partition among moving ones", [rose, { ...repeats, partition: 1 }], "stalled"],
+    ["records without a commit", [{}, uncommitted], "stalled"],
+    ["a silent leader", [{}, { partition: 1, lag: null, logEndOffset: null }], "unknown"],
+  ])("with %s", (_, partitions, progress) => {
+    const found = explanation({}, partitions.map(partition));
+    expect(found.progress).toBe(progress);
+    expect(JSON.stringify(found).includes("making progress")).toBe(progress === "advancing");
+    expect(kinds(found.findings).includes("done")).toBe(progress === "caught-up");
+  });
+
+  test("is unknown with hidden topics", () => {
+    const found = explanation({}, [partition()], { hasHiddenTopics: true });
+    expect([found.progress, kinds(found.findings)]).toEqual(["unknown", ["hidden-topics"]]);
+  });
+
+  test("is not a reset from before the assignment", () => {
+    const found = explanation({ stateTimestampMs: NOW_MS - 1_000 }, [partition(rose)]);
+    expect(found.progress).toBe("unknown");
+  });
 });

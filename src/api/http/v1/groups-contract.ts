@@ -1,5 +1,6 @@
 /** The requests and responses of `/api/v1` for groups. */
 import { z } from "zod";
+import { OUTCOMES } from "../../../core/model/outcome.ts";
 import {
   flag,
   IdQuery,
@@ -26,6 +27,20 @@ export type GroupState = z.infer<typeof GroupState>;
 export const GroupType = z.enum(["classic", "consumer", "share"]);
 export type GroupType = z.infer<typeof GroupType>;
 
+export const GroupProgress = z
+  .enum(["caught-up", "advancing", "stalled", "unknown"])
+  .describe("Only caught-up and advancing mean that work is being finished");
+export type GroupProgress = z.infer<typeof GroupProgress>;
+
+const totalLag = {
+  lag: int
+    .nullable()
+    .describe("In records, over all partitions; null if a part is unknown or hidden"),
+  knownLag: int.describe("The sum of the known parts"),
+  hasHiddenTopics: z.boolean().describe("Whether topics are left out for lack of Describe on them"),
+  progress: GroupProgress,
+};
+
 export const GroupsQuery = z.strictObject({
   ...paging,
   search,
@@ -41,14 +56,18 @@ export const GroupSummary = z.object({
   protocolType: z.string(),
   members: int,
   topics: z.array(z.string()),
-  lag: int.nullable().describe("In records; null if unknown"),
+  ...totalLag,
 });
 export type GroupSummary = z.infer<typeof GroupSummary>;
 
 /** `GET /api/v1/groups` */
 export const GroupPage = z.object({
   groups: z.array(GroupSummary),
-  complete: z.boolean().describe("False if a coordinator did not answer"),
+  complete: z
+    .boolean()
+    .describe(
+      "False if a coordinator did not answer, or with topic, if a group could not be described",
+    ),
   ...page,
 });
 export type GroupPage = z.infer<typeof GroupPage>;
@@ -99,12 +118,14 @@ export const Group = z.object({
   leader: z.string().describe("The member id of the group leader"),
   coordinator: int,
   members: z.array(GroupMember),
-  lag: int.nullable().describe("Over all partitions"),
-  lagMs: int.nullable().describe("The largest on this page"),
+  topics: z.array(z.string()).describe("Of the partitions on all pages"),
+  ...totalLag,
+  lagMs: int.nullable().describe("The largest on this page; null if one is unknown"),
   streamsApplication: z.boolean().describe("Whether /streams/{group} describes it too"),
   findings: z
     .array(z.object({ kind: z.string(), sentence: z.string() }))
     .describe("Whether the group makes progress, and if not, why"),
+  deletionLoss: z.string().describe("What a deletion of the group would lose"),
   partitions: z.array(GroupPartition),
   ...page,
 });
@@ -112,17 +133,29 @@ export type Group = z.infer<typeof Group>;
 
 /** `POST /api/v1/groups/{group}/reset-offsets` */
 export const OffsetReset = z.strictObject({
-  to: z.discriminatedUnion("type", [
-    z.strictObject({ type: z.enum(["earliest", "latest", "current"]) }),
-    z.strictObject({ type: z.literal("offset"), offset: int.min(0) }),
-    z.strictObject({ type: z.literal("timestamp"), timestampMs: timeMs.min(0) }),
-    z.strictObject({ type: z.literal("shift"), by: int }),
-  ]),
+  to: z
+    .discriminatedUnion("type", [
+      z.strictObject({ type: z.enum(["earliest", "latest", "current"]) }),
+      z.strictObject({ type: z.literal("offset"), offset: int.min(0) }),
+      z.strictObject({
+        type: z.literal("timestamp"),
+        timestampMs: timeMs.min(0, "expected a time from 1970 on"),
+      }),
+      z.strictObject({ type: z.literal("shift"), by: int }),
+    ])
+    .optional()
+    .describe("Required without previewed"),
   topics: z
     .array(z.strictObject({ topic: z.string(), partitions: z.array(int32).min(1).optional() }))
     .min(1)
     .optional()
-    .describe("Default: every partition with a committed offset"),
+    .describe("Default: every partition of the group's topics"),
+  previewed: z
+    .string()
+    .optional()
+    .describe(
+      "The preview of an earlier response, in place of to and topics. Applies exactly its offsets; 409 if the group's offsets or the topics have changed",
+    ),
   execute: z.boolean().optional().describe("Without it, the response is a preview"),
 });
 export type OffsetReset = z.infer<typeof OffsetReset>;
@@ -130,12 +163,20 @@ export type OffsetReset = z.infer<typeof OffsetReset>;
 export const ResetPlan = z.object({
   groupId: z.string(),
   executed: z.boolean(),
+  outcome: z.enum(OUTCOMES),
+  message: z.string(),
+  preview: z.string().describe("Send it as previewed to apply this plan"),
+  hasHiddenTopics: z.boolean().describe("Whether topics are left out for lack of Describe on them"),
   offsets: z.array(
     z.object({
       ...topicPartition,
       currentOffset: int.nullable(),
       newOffset: int,
       newLag: int,
+      skipped: int.describe(
+        "Offsets that will not be read; from the log's start without a committed offset",
+      ),
+      repeated: int.describe("Offsets that will be read again"),
       note: z.string().describe("Why the offset differs from the requested one"),
     }),
   ),
@@ -143,5 +184,5 @@ export const ResetPlan = z.object({
 export type ResetPlan = z.infer<typeof ResetPlan>;
 
 export const DeleteGroupQuery = IdQuery.extend({
-  deleteConfigs: flag.optional().describe("Also remove the group's settings"),
+  deleteConfigs: flag.optional().describe("Also remove the group's settings. A pause always ends"),
 });

@@ -2,7 +2,14 @@
 import type { GroupDescription, GroupMemberDescription } from "../../../client/index.ts";
 import { isPlainOnWindows } from "../../../core/base/shell-words.ts";
 import { count } from "../../../core/base/text.ts";
-import { type GroupFacts, type GroupPartition, shownGroup } from "./group-facts.ts";
+import { type GroupFacts, type GroupPartition, STALLED_MS, shownGroup } from "./group-facts.ts";
+import {
+  advancedAtMs,
+  isStalled,
+  isUncommitted,
+  type Progress,
+  progressOf,
+} from "./group-progress.ts";
 import {
   ago,
   capital,
@@ -25,13 +32,12 @@ export interface Explanation {
   readonly state: string;
   /** Ms since 1970; null if unknown. */
   readonly sinceMs: number | null;
+  readonly progress: Progress;
   readonly findings: readonly Finding[];
 }
 
 /** The epoch of a static member that has left and keeps its partitions. */
 const STATIC_LEAVE_EPOCH = -2;
-/** Three auto-commit intervals. */
-const SILENT_MS = 15_000;
 const WHY_SILENT = "it is not polling, is still processing, or does not commit";
 const PARTITIONS_COUNT = 10;
 
@@ -51,7 +57,8 @@ export function explainGroup(facts: GroupFacts, nowMs: number): Explanation {
           ...pendingOffsets(facts, nowMs),
           ...progress(facts, nowMs),
         ];
-  return { groupId, state, sinceMs: stateTimestampMs < 0 ? null : stateTimestampMs, findings };
+  const sinceMs = stateTimestampMs < 0 ? null : stateTimestampMs;
+  return { groupId, state, sinceMs, progress: progressOf(facts, nowMs), findings };
 }
 
 function membership(group: GroupDescription, nowMs: number): Finding[] {
@@ -134,13 +141,19 @@ function reconciliation({ members }: GroupDescription): Finding[] {
   return findings;
 }
 
-function topics({ group, partitions: known, subscribed, unknownTopics }: GroupFacts): Finding[] {
+function topics(facts: GroupFacts): Finding[] {
+  const { group, hasHiddenTopics, partitions: known, subscribed, unknownTopics } = facts;
   const findings = unknownTopics.map(
     (topic): Finding => ({
       kind: "unknown-topic",
-      sentence: `Members have subscribed to topic ${topic}, which does not exist.`,
+      sentence: `Members have subscribed to topic ${topic}, which does not exist${hasHiddenTopics ? " or is hidden from you" : ""}.`,
     }),
   );
+  if (hasHiddenTopics) {
+    const sentence =
+      "The group reads topics that you may not describe, so its lag is not known in full.";
+    findings.push({ kind: "hidden-topics", sentence });
+  }
   if (group.state !== "Stable" || group.type === "share") return findings;
   const taken = new Set(
     known
@@ -157,12 +170,14 @@ function topics({ group, partitions: known, subscribed, unknownTopics }: GroupFa
   return findings;
 }
 
-function partitions({ group, partitions: all }: GroupFacts): Finding[] {
+function partitions({ group, hasHiddenTopics, partitions: all }: GroupFacts): Finding[] {
   const findings: Finding[] = [];
   for (const one of all) {
     const { currentOffset, logEndOffset, logStartOffset, metadata } = one;
     const name = nameOf(one);
     if (metadata === undefined) {
+      // The members of a classic group show their partitions of hidden topics too.
+      if (hasHiddenTopics) continue;
       const sentence = `Partition ${name} no longer exists.`;
       findings.push({ kind: "unknown-partition", sentence });
     } else if (metadata.leader < 0) {
@@ -209,15 +224,15 @@ function transactions({ partitions: all }: GroupFacts, nowMs: number): Finding[]
       return { kind: "open-transaction", sentence };
     }
     const id = printable(transactionalId);
-    const sentence = `${waits} ${id}, which began at ${ago(startedAtMs, nowMs)} and times out after ${span(timeoutMs)}. ${abortAdvice(transactionalId)}`;
+    const sentence = `${waits} ${id}, which began at ${ago(startedAtMs, nowMs)} and times out after ${span(timeoutMs)}. ${abortAdvice(transactionalId, startedAtMs)}`;
     return { kind: "open-transaction", sentence };
   });
   return [...findings, ...more("open-transaction", byProducer.size, "transaction")];
 }
 
 /** A client chooses the id, and the reader's shell is unknown, so the command must suit every shell. */
-function abortAdvice(id: string): string {
-  const advice = "To end it sooner, run ottla transaction abort";
+function abortAdvice(id: string, startedAtMs: number): string {
+  const advice = `To end it sooner, run ottla transaction abort --started-at-ms ${startedAtMs}`;
   if (/^[a-z_][\w.:-]*$/i.test(id)) return `${advice} ${id}.`;
   const canBeQuoted = isPlainOnWindows(id) && !/^-|\\/.test(id);
   return canBeQuoted ? `${advice} "${id}".` : `${advice} with that id.`;
@@ -231,60 +246,65 @@ function pendingOffsets({ offsetsHolder }: GroupFacts, nowMs: number): Finding[]
   const { startTimestampMs: startMs, timeoutMs, transactionalId } = offsetsHolder;
   if (startMs === null || nowMs - startMs < PENDING_OFFSETS_MS) return [];
   const id = printable(transactionalId);
-  const sentence = `Offsets of the group are pending in the open transaction of ${id}, which began at ${ago(startMs, nowMs)} and times out after ${span(timeoutMs)}. A consumer that is assigned one of their partitions waits until it ends. ${abortAdvice(transactionalId)}`;
+  const sentence = `Offsets of the group are pending in the open transaction of ${id}, which began at ${ago(startMs, nowMs)} and times out after ${span(timeoutMs)}. A consumer that is assigned one of their partitions waits until it ends. ${abortAdvice(transactionalId, startMs)}`;
   return [{ kind: "open-transaction", sentence }];
 }
 
-function progress({ group, partitions: known }: GroupFacts, nowMs: number): Finding[] {
+function progress(facts: GroupFacts, nowMs: number): Finding[] {
+  const { group, hasHiddenTopics, partitions: known } = facts;
   // A member cannot commit while it waits for a transaction, so it is not at fault there.
   const all = known.filter(({ blockedBy }) => blockedBy === undefined || group.state !== "Stable");
   const behind = all.filter(({ lag }) => lag !== null && lag > 0);
   const records = behind.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+  const isWhole = !hasHiddenTopics && all.every(({ lag }) => lag !== null);
+  const lagText = `${isWhole ? "" : "at least "}${count(records, "record")} in ${count(behind.length, "partition")}`;
+  const unread = all.filter(isUncommitted);
   if (group.state !== "Stable") {
-    if (records === 0) return [];
-    const sentence = `The lag is ${count(records, "record")} in ${count(behind.length, "partition")}.`;
-    return [{ kind: "waiting", sentence }];
+    const waiting: Finding = { kind: "waiting", sentence: `The lag is ${lagText}.` };
+    return [...(records === 0 ? [] : [waiting]), ...notStarted(unread)];
   }
-  const silent = behind.filter(
-    ({ committedAtMs, member }) =>
-      member !== null && (committedAtMs === null || nowMs - committedAtMs > SILENT_MS),
-  );
+  const stalled = (one: GroupPartition): boolean => isStalled(facts, one, nowMs);
   const findings: Finding[] = [];
-  for (const [member, held] of byMember(silent)) {
+  for (const [member, held] of byMember(behind.filter(stalled))) {
     const waiting = held.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
-    const last = Math.max(...held.map(({ committedAtMs }) => committedAtMs ?? 0));
-    const since = last === 0 ? "" : ` since ${ago(last, nowMs)}`;
-    const sentence = `${capital(named(member))} owns ${list(held.map(nameOf))}, with a lag of ${count(waiting, "record")}, and has not committed there${since}: ${WHY_SILENT}.`;
+    const committedMs = Math.max(...held.map(({ committedAtMs }) => committedAtMs ?? 0));
+    const movedMs = Math.max(...held.map((one) => one.unchangedSinceMs ?? one.committedAtMs ?? 0));
+    const since = movedMs === 0 ? "" : ` since ${ago(movedMs, nowMs)}`;
+    const symptom =
+      nowMs - committedMs <= STALLED_MS
+        ? `has committed the same offset there${since}: it is stuck on a record, or has paused`
+        : `has not committed there${committedMs === 0 ? "" : ` since ${ago(committedMs, nowMs)}`}: ${WHY_SILENT}`;
+    const sentence = `${capital(named(member))} owns ${list(held.map(nameOf))}, with a lag of ${count(waiting, "record")}, and ${symptom}.`;
     findings.push({ kind: "not-committing", sentence });
   }
-  const unread = all.filter(
-    ({ currentOffset, logEndOffset, logStartOffset, member }) =>
-      member !== null && currentOffset === null && (logEndOffset ?? 0) > (logStartOffset ?? 0),
-  );
-  const { stateTimestampMs: heldSinceMs } = group;
-  if (heldSinceMs >= 0 && nowMs - heldSinceMs > SILENT_MS) {
-    for (const [member, held] of byMember(unread)) {
-      const sentence = `${capital(named(member))} has owned ${list(held.map(nameOf))} since ${ago(heldSinceMs, nowMs)} or earlier. There are records, but no offset was ever committed: ${WHY_SILENT}.`;
-      findings.push({ kind: "not-committing", sentence });
-    }
-  } else if (unread.length > 0) {
-    const sentence = `There are records but no committed offset yet for ${list(unread.map(nameOf))}: consumers start at the position set by auto.offset.reset.`;
+  for (const [member, held] of byMember(unread.filter(stalled))) {
+    const sentence = `${capital(named(member))} has owned ${list(held.map(nameOf))} since ${ago(group.stateTimestampMs, nowMs)} or earlier. There are records, but no offset was ever committed: ${WHY_SILENT}.`;
     findings.push({ kind: "not-committing", sentence });
   }
+  findings.push(...notStarted(unread.filter((one) => !stalled(one))));
   if (findings.length > 0 || (records === 0 && all.length < known.length)) return findings;
+  // A partition that is hidden, or whose leader did not respond, may still have lag.
+  if (records === 0 && !isWhole) return [];
   if (all.length === 0) {
     const sentence = `Group ${shownGroup(group.groupId)} is Stable but has no known partitions.`;
     return [{ kind: "no-partitions", sentence }];
   }
-  // A partition whose leader did not respond may still have lag.
-  if (records === 0 && all.some(({ lag }) => lag === null)) return [];
   if (records === 0) {
     const sentence = `No lag: group ${shownGroup(group.groupId)} has processed every record in its ${count(all.length, "partition")}.`;
     return [{ kind: "done", sentence }];
   }
-  const last = Math.max(...behind.map(({ committedAtMs }) => committedAtMs ?? 0));
-  const sentence = `The group is making progress: the lag is ${count(records, "record")} in ${count(behind.length, "partition")}, and the last commit there was at ${ago(last, nowMs)}.`;
+  const lastMs = advancedAtMs(facts, nowMs);
+  const sentence =
+    lastMs !== undefined && progressOf(facts, nowMs) === "advancing"
+      ? `The group is making progress: the lag is ${lagText}, and an offset there last rose at ${ago(lastMs, nowMs)}.`
+      : `The lag is ${lagText}. It is not known yet whether the group keeps up.`;
   return [{ kind: "waiting", sentence }];
+}
+
+function notStarted(unread: readonly GroupPartition[]): Finding[] {
+  if (unread.length === 0) return [];
+  const sentence = `There are records but no committed offset yet for ${list(unread.map(nameOf))}, so the lag there is unknown: consumers start at the position set by auto.offset.reset.`;
+  return [{ kind: "not-committing", sentence }];
 }
 
 function byMember(

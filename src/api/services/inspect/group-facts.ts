@@ -16,6 +16,7 @@ import type {
   Admin,
   GroupDescription,
   GroupMemberDescription,
+  GroupPositions,
   PartitionDescription,
   TopicDescription,
   TopicPartition,
@@ -25,6 +26,9 @@ import { compareText } from "../../../core/base/text.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import { printable } from "./wording.ts";
 
+/** How long records may wait at an offset that does not move: three auto-commit intervals. */
+export const STALLED_MS = 15_000;
+
 export interface GroupPartition extends TopicPartition {
   /** Null if no offset is committed. In a share group, the start offset. */
   readonly currentOffset: number | null;
@@ -32,12 +36,18 @@ export interface GroupPartition extends TopicPartition {
   readonly leaderEpoch: number | null;
   /** When it was committed, ms since 1970. */
   readonly committedAtMs: number | null;
+  /** Commits since this time have repeated the offset. Undefined if the coordinator does not say. */
+  readonly unchangedSinceMs?: number | undefined;
+  /** Whether the commit at that time is known to have raised the offset. */
+  readonly hasAdvanced?: boolean | undefined;
+  /** Set if the unread records are younger than `STALLED_MS`. */
+  readonly isRecent?: boolean;
   /** Null if no leader responds. */
   readonly logStartOffset: number | null;
   readonly logEndOffset: number | null;
   /**
-   * In offsets, from the next record that is not a marker or aborted; null if the committed offset or
-   * the log end offset is unknown. In a share group, the offsets that are not finished.
+   * In offsets, from the next record that is not a marker or aborted; null if the log end offset is
+   * unknown, or if there are records and no committed offset. In a share group, the unfinished offsets.
    */
   readonly lag: number | null;
   /** The open transaction that starts where the group would read next. */
@@ -50,8 +60,13 @@ export interface GroupPartition extends TopicPartition {
 
 export interface GroupFacts {
   readonly group: GroupDescription;
-  /** Partitions with a committed offset or an owner, sorted by topic and number. */
+  /**
+   * Partitions with a committed offset or an owner, and the others of the group's topics unless they are
+   * empty. Sorted by topic and number.
+   */
   readonly partitions: readonly GroupPartition[];
+  /** Whether the group also reads topics that the caller may not describe. */
+  readonly hasHiddenTopics?: boolean;
   /** The committed offsets that have metadata. */
   readonly commits?: readonly { readonly offset: number; readonly metadata: string }[];
   /** Partitions of topics that members subscribed to. */
@@ -62,24 +77,7 @@ export interface GroupFacts {
   readonly offsetsHolder?: TransactionListing | undefined;
   /** A share group's settings. Only `factsToExplain` reads them. */
   readonly locks?: { readonly windowCount: number; readonly durationMs: number } | undefined;
-}
-
-/** A committed offset, or a share group's start offset with its lag. -1 means unknown. */
-export interface GroupPosition extends TopicPartition {
-  readonly offset: number;
-  readonly leaderEpoch: number;
-  readonly commitTimestampMs?: number;
-  readonly lag?: number;
-  readonly metadata?: string;
-}
-
-export async function groupPositions(
-  admin: Admin,
-  { groupId, type }: Pick<GroupDescription, "groupId" | "type">,
-): Promise<readonly GroupPosition[]> {
-  if (type !== "share") return await admin.listGroupOffsets(groupId);
-  const offsets = await admin.listShareGroupOffsets(groupId);
-  return offsets.map(({ startOffset, ...each }) => ({ ...each, offset: startOffset }));
+  readonly isPaused?: boolean;
 }
 
 /** Undefined if the group does not exist. */
@@ -98,37 +96,121 @@ export async function findGroup(
 /** How many groups have their offsets fetched at a time. */
 const AT_ONCE_COUNT = 20;
 
+interface Standing extends GroupPositions {
+  readonly group: GroupDescription;
+}
+
 /** Rejects with GROUP_ID_NOT_FOUND. */
 export async function groupFacts(
   admin: Admin,
   groupIds: readonly string[],
+  nowMs = Date.now(),
 ): Promise<readonly GroupFacts[]> {
   const groups = await admin.describeGroups(groupIds);
+  return await withLogs(admin, await inTurns(groups, (group) => standingOf(admin, group)), nowMs);
+}
+
+/** For a list. A group that was just deleted, is hidden or has lost its coordinator is left out. */
+export async function availableFacts(
+  admin: Admin,
+  groupIds: readonly string[],
+  { nowMs, timeoutMs }: { readonly nowMs: number; readonly timeoutMs: number },
+): Promise<readonly GroupFacts[]> {
+  const describe = (ids: readonly string[]) =>
+    admin.describeGroups(ids, { timeoutMs }).catch(ifUnavailable);
+  const groups =
+    (await describe(groupIds)) ??
+    (await inTurns(groupIds, (id) => describe([id]))).flatMap((found) => found ?? []);
+  const standings = await inTurns(groups, (group) =>
+    standingOf(admin, group, timeoutMs).catch(ifUnavailable),
+  );
+  const known = standings.filter((each) => each !== undefined);
+  return known.length === 0
+    ? []
+    : ((await withLogs(admin, known, nowMs).catch(ifUnavailable)) ?? []);
+}
+
+function ifUnavailable(thrown: unknown): undefined {
+  const { code, retriable } = toOttlaError(thrown);
+  if (retriable || code === "GROUP_ID_NOT_FOUND" || code.endsWith("_AUTHORIZATION_FAILED")) return;
+  throw thrown;
+}
+
+async function inTurns<Item, Answer>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Answer>,
+): Promise<Answer[]> {
+  const answers: Answer[] = [];
+  for (let at = 0; at < items.length; at += AT_ONCE_COUNT) {
+    answers.push(...(await Promise.all(items.slice(at, at + AT_ONCE_COUNT).map(ask))));
+  }
+  return answers;
+}
+
+async function standingOf(
+  admin: Admin,
+  group: GroupDescription,
+  timeoutMs?: number,
+): Promise<Standing> {
+  const { groupId, type } = group;
+  return { group, ...(await admin.describeGroupPositions(groupId, { type, timeoutMs })) };
+}
+
+async function withLogs(
+  admin: Admin,
+  standings: readonly Standing[],
+  nowMs: number,
+): Promise<readonly GroupFacts[]> {
   const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
-  const offsets: (readonly GroupPosition[])[] = [];
-  for (let at = 0; at < groups.length; at += AT_ONCE_COUNT) {
-    const some = groups.slice(at, at + AT_ONCE_COUNT);
-    const asked = some.map((group) => groupPositions(admin, group));
-    offsets.push(...(await Promise.all(asked)));
-  }
-  const metadataOf = metadataIn(topics);
   const wanted = new Map<string, TopicPartition>();
-  for (const [index, group] of groups.entries()) {
-    for (const each of partitionsOf(group, offsets[index] ?? [])) wanted.set(keyOf(each), each);
+  for (const standing of standings) {
+    for (const each of partitionsOf(standing, topics)) wanted.set(keyOf(each), each);
   }
-  const logs = await logOffsets(admin, [...wanted.values()], metadataOf);
-  const facts = groups.map((group, at) => factsOf(group, offsets[at] ?? [], { topics, logs }));
-  return await withTransactions(admin, facts);
+  const logs = await logOffsets(admin, [...wanted.values()], metadataIn(topics));
+  const facts = standings.map((standing) => factsOf(standing, { topics, logs }));
+  return await withRecency(admin, await withTransactions(admin, facts), nowMs);
+}
+
+/** An offset that has rested for long is no sign of a stall if its next record has only just arrived. */
+async function withRecency(
+  admin: Admin,
+  facts: readonly GroupFacts[],
+  nowMs: number,
+): Promise<readonly GroupFacts[]> {
+  const timestampMs = Math.max(0, Math.floor(nowMs - STALLED_MS));
+  const resting = facts
+    .flatMap(({ partitions }) => partitions)
+    .filter(({ lag, member }) => member !== null && (lag ?? 0) > 0)
+    .filter((one) => (one.unchangedSinceMs ?? one.committedAtMs ?? 0) < timestampMs);
+  if (resting.length === 0) return facts;
+  const queries = new Map(
+    resting.map(({ partition, topic }) => [
+      keyOf({ topic, partition }),
+      { topic, partition, offset: { timestampMs } },
+    ]),
+  );
+  const found = await admin
+    .listOffsets([...queries.values()], { timeoutMs: LEADER_MS })
+    .catch(ifUnavailable);
+  const firstRecent = new Map(found?.map((each) => [keyOf(each), each.offset]));
+  const recent = new Set(
+    resting.filter((one) => {
+      const offset = firstRecent.get(keyOf(one)) ?? -1;
+      return offset >= 0 && offset <= (one.logEndOffset ?? 0) - (one.lag ?? 0);
+    }),
+  );
+  const marked = (one: GroupPartition) => (recent.has(one) ? { ...one, isRecent: true } : one);
+  return facts.map((each) => ({ ...each, partitions: each.partitions.map(marked) }));
 }
 
 /** Like `groupFacts`, with the facts that only an explanation needs. */
 export async function factsToExplain(
   admin: Admin,
   groupIds: readonly string[],
-  { readsSettings = true } = {},
+  { readsSettings = true, nowMs = Date.now() } = {},
 ): Promise<readonly GroupFacts[]> {
   const all: GroupFacts[] = [];
-  for (const facts of await groupFacts(admin, groupIds)) {
+  for (const facts of await groupFacts(admin, groupIds, nowMs)) {
     if (facts.group.type === "share") {
       all.push(await withLocks(admin, facts, readsSettings));
       continue;
@@ -146,9 +228,8 @@ async function withLocks(
 ): Promise<GroupFacts> {
   const { group } = facts;
   // Read after the log end offsets, so that records appended in between do not look finished.
-  const positions = new Map(
-    (await groupPositions(admin, group)).map((each) => [keyOf(each), each]),
-  );
+  const latest = await admin.describeGroupPositions(group.groupId, { type: group.type });
+  const positions = new Map(latest.positions.map((each) => [keyOf(each), each]));
   const partitions = facts.partitions.map((one) => {
     const { lag = -1, offset = -1 } = positions.get(keyOf(one)) ?? {};
     return lag < 0 || offset < 0 ? one : { ...one, currentOffset: offset, lag };
@@ -163,7 +244,10 @@ async function withLocks(
     windowCount: setting("share.partition.max.record.locks"),
     durationMs: setting("share.record.lock.duration.ms"),
   };
-  return { ...facts, partitions, locks };
+  const isPaused = entries?.some(
+    ({ key, value }) => key === "share.paused" && /true/i.test(value ?? ""),
+  );
+  return { ...facts, partitions, locks, isPaused: isPaused === true };
 }
 
 async function withTransactions(
@@ -186,19 +270,22 @@ async function withTransactions(
   const corrected = (one: GroupPartition): GroupPartition => {
     const { blockedBy, nextOffset } = unread.get(one) ?? {};
     if (nextOffset === undefined) return one;
-    const lag = one.lag === null ? null : Math.max(0, (one.logEndOffset ?? 0) - nextOffset);
-    return { ...one, lag, blockedBy };
+    const unreadCount = Math.max(0, (one.logEndOffset ?? 0) - nextOffset);
+    return { ...one, lag: one.lag === null && unreadCount > 0 ? null : unreadCount, blockedBy };
   };
   return facts.map((each) => ({ ...each, partitions: each.partitions.map(corrected) }));
 }
 
-/** Partitions with a committed offset or an owner, sorted by topic and number. */
+/** Partitions with a committed offset, an owner or a subscription, sorted by topic and number. */
 function partitionsOf(
-  { members }: GroupDescription,
-  offsets: readonly GroupPosition[],
+  { group: { members }, positions, topics: subscribed }: Standing,
+  topics: Surroundings["topics"],
 ): readonly TopicPartition[] {
+  const others = subscribed.flatMap(
+    (topic) => topics.get(topic)?.partitions.map(({ partition }) => ({ topic, partition })) ?? [],
+  );
   const names = new Map<string, TopicPartition>();
-  for (const { partition, topic } of [...offsets, ...members.flatMap(ownedBy)]) {
+  for (const { partition, topic } of [...positions, ...members.flatMap(ownedBy), ...others]) {
     names.set(keyOf({ topic, partition }), { topic, partition });
   }
   return [...names.values()].sort(byName);
@@ -213,33 +300,31 @@ interface Surroundings {
   readonly logs: ReadonlyMap<string, LogOffsets>;
 }
 
-function factsOf(
-  group: GroupDescription,
-  offsets: readonly GroupPosition[],
-  { logs, topics }: Surroundings,
-): GroupFacts {
+function factsOf(standing: Standing, { logs, topics }: Surroundings): GroupFacts {
+  const { group, hasHiddenTopics, positions: offsets } = standing;
   const metadataOf = metadataIn(topics);
   const committed = new Map(offsets.map((each) => [keyOf(each), each]));
   const members = new Map(
     group.members.flatMap((member) => ownedBy(member).map((each) => [keyOf(each), member])),
   );
-  const partitions = partitionsOf(group, offsets).map(({ partition, topic }): GroupPartition => {
+  const all = partitionsOf(standing, topics).map(({ partition, topic }): GroupPartition => {
     const key = keyOf({ topic, partition });
     const offset = committed.get(key);
     const currentOffset = offset === undefined || offset.offset < 0 ? null : offset.offset;
     const { end: logEndOffset = null, start: logStartOffset = null } = logs.get(key) ?? {};
     const isShared = group.type === "share";
     const unfinished = offset?.lag === undefined || offset.lag < 0 ? null : offset.lag;
-    const lag =
-      currentOffset === null || logEndOffset === null
-        ? null
-        : Math.max(0, logEndOffset - currentOffset);
+    // Without an offset, the group's start depends on its clients, unless there are no records.
+    const from = currentOffset ?? (logStartOffset === logEndOffset ? logEndOffset : null);
+    const lag = from === null || logEndOffset === null ? null : Math.max(0, logEndOffset - from);
     return {
       topic,
       partition,
       currentOffset,
       leaderEpoch: offset === undefined || offset.leaderEpoch < 0 ? null : offset.leaderEpoch,
       committedAtMs: currentOffset === null ? null : (offset?.commitTimestampMs ?? null),
+      unchangedSinceMs: offset?.unchangedSinceMs,
+      hasAdvanced: offset?.hasAdvanced,
       logStartOffset,
       logEndOffset,
       lag: isShared ? unfinished : lag,
@@ -247,6 +332,9 @@ function factsOf(
       metadata: metadataOf({ topic, partition }),
     };
   });
+  const partitions = all.filter(
+    (one) => one.lag !== 0 || one.member !== null || committed.has(keyOf(one)),
+  );
   const wantedTopics = [...new Set(group.members.flatMap((member) => member.topics))].sort(
     compareText,
   );
@@ -255,7 +343,7 @@ function factsOf(
   const commits = offsets.flatMap(({ metadata, offset }) =>
     metadata ? [{ offset, metadata }] : [],
   );
-  return { group, partitions, commits, subscribed, unknownTopics };
+  return { group, partitions, hasHiddenTopics, commits, subscribed, unknownTopics };
 }
 
 /** The empty id, which old Java clients use by default, is shown as it is typed in a shell. */

@@ -19,6 +19,8 @@ export type FindingKind =
   | "unknown-topic"
   | "open-transaction"
   | "not-committing"
+  | "hidden-topics"
+  | "paused"
   | "idle-members"
   | "waiting"
   | "no-partitions"

@@ -15,12 +15,17 @@ export function explainQueue(facts: GroupFacts): Finding[] {
     const sentence = `Share group ${id} has no members: no worker is running${records === 0 ? "" : `, and ${backlog}`}.`;
     return [{ kind: "no-members", sentence }];
   }
+  if (facts.isPaused) {
+    const sentence = `Share group ${id} is paused${records === 0 ? "" : `, and ${backlog}`}.`;
+    return [{ kind: "paused", sentence }];
+  }
   const locked = lockedRecords(facts, behind);
   if (locked.length > 0) return locked;
   if (records > 0) {
     const sentence = `Share group ${id} has ${count(group.members.length, "worker")}, and ${backlog}.`;
     return [{ kind: "waiting", sentence }];
   }
+  if (facts.hasHiddenTopics) return [];
   if (partitions.length === 0) {
     return [{ kind: "no-partitions", sentence: `Share group ${id} has no known partitions.` }];
   }

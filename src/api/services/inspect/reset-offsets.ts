@@ -4,11 +4,16 @@ import { keyOf, logOffsets, metadataIn } from "../../../client/admin/log-offsets
 import type {
   Admin,
   GroupDescription,
+  GroupPosition,
+  GroupPositions,
+  GroupType,
   TopicDescription,
   TopicPartition,
 } from "../../../client/index.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
-import { findGroup, type GroupPosition, groupPositions, shownGroup } from "./group-facts.ts";
+import { count } from "../../../core/base/text.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { done, nothingToDo, type Result } from "../../../core/model/outcome.ts";
+import { findGroup, shownGroup } from "./group-facts.ts";
 import {
   type PlannedOffset,
   planOffset,
@@ -16,6 +21,7 @@ import {
   type ResetTarget,
   type TopicScope,
 } from "./reset-plan.ts";
+import { previewedOffsets, previewOf } from "./reset-preview.ts";
 
 export interface WantedOffset extends TopicPartition {
   readonly offset?: number;
@@ -27,44 +33,123 @@ export interface Reset {
   readonly groupId: string;
   /** All topics of the cluster. */
   readonly topics: ReadonlyMap<string, TopicDescription>;
-  /** Default: every partition with a committed offset. */
+  /** Default: every partition of the group's topics. */
   readonly scopes?: readonly TopicScope[] | undefined;
   /** Replaces `scopes` and `target`. */
   readonly offsets?: readonly WantedOffset[] | undefined;
+  /** The `preview` of an earlier plan. It replaces all three. */
+  readonly previewed?: string | undefined;
   readonly target: ResetTarget | undefined;
   readonly execute: boolean;
 }
 
 export interface ResetOffset extends PlannedOffset {
   readonly newLag: number;
+  /** The offsets that the group will not read. Without a committed offset, from the log's start. */
+  readonly skipped: number;
+  /** The offsets that it will read again. */
+  readonly repeated: number;
 }
 
-/** Rejects with NON_EMPTY_GROUP, or with INVALID_REQUEST whose field is `to` or `topics`. */
-export async function resetOffsets(admin: Admin, reset: Reset): Promise<readonly ResetOffset[]> {
-  const { groupId, offsets, scopes, target, topics } = reset;
+export interface ResetPlan extends Result {
+  readonly offsets: readonly ResetOffset[];
+  /** As `previewed`, it applies exactly this plan. */
+  readonly preview: string;
+  /** Whether "all topics" leaves out some that the caller may not describe. */
+  readonly hasHiddenTopics: boolean;
+}
+
+/**
+ * Rejects with NON_EMPTY_GROUP, with PREVIEW_OUTDATED, or with INVALID_REQUEST whose field is `to`,
+ * `topics` or `previewed`.
+ */
+export async function resetOffsets(admin: Admin, reset: Reset): Promise<ResetPlan> {
+  const { groupId, previewed, scopes, target, topics } = reset;
+  const named = previewed === undefined ? reset.offsets : previewedOffsets(previewed);
   const group = await findGroup(admin, groupId);
   checkEmpty(group);
   const type = group?.type ?? "classic";
-  const committed = await groupPositions(admin, { groupId, type });
-  const wanted =
-    offsets ?? (scopes === undefined ? allOf(groupId, committed) : inScope(scopes, topics));
-  const plan = await planOf(admin, { wanted, committed, topics, target });
-  if (reset.execute && type === "share") {
-    await admin.alterShareGroupOffsets(
+  const standing = await admin.describeGroupPositions(groupId, { type });
+  const committed = standing.positions;
+  const wanted = named ?? (scopes === undefined ? allOf(reset, standing) : inScope(scopes, topics));
+  if (previewed !== undefined && !wanted.every(metadataIn(topics))) throw outdated(groupId);
+  const offsets = await planOf(admin, { wanted, committed, topics, target });
+  const preview = previewOf(groupId, offsets, topics);
+  if (previewed !== undefined && preview !== previewed) throw outdated(groupId);
+  const change = {
+    groupId,
+    type,
+    offsets,
+    expected: previewed === undefined ? undefined : committed,
+  };
+  if (reset.execute)
+    await commit(admin, change).catch((thrown) => explainFailure(admin, change, thrown));
+  const hasHiddenTopics = standing.hasHiddenTopics && (named ?? scopes) === undefined;
+  return { ...resultOf(change, reset.execute), offsets, preview, hasHiddenTopics };
+}
+
+interface Change {
+  readonly groupId: string;
+  readonly type: GroupType;
+  readonly offsets: readonly ResetOffset[];
+  /** The coordinator replaces only these offsets. */
+  readonly expected: readonly GroupPosition[] | undefined;
+}
+
+function commit(admin: Admin, { expected, groupId, offsets, type }: Change): Promise<void> {
+  if (type === "share") {
+    return admin.alterShareGroupOffsets(
       groupId,
-      plan.map(({ newOffset: startOffset, partition, topic }) => ({
+      offsets.map(({ newOffset: startOffset, partition, topic }) => ({
         topic,
         partition,
         startOffset,
       })),
     );
-  } else if (reset.execute) {
-    await admin.alterGroupOffsets(
-      groupId,
-      plan.map(({ newOffset: offset, partition, topic }) => ({ topic, partition, offset })),
-    );
   }
-  return plan;
+  const before = new Map(expected?.map((each) => [keyOf(each), each]));
+  const changes = offsets.map(({ newOffset, partition, topic }) => {
+    const found = before.get(keyOf({ topic, partition }));
+    const { metadata = "", offset = -1 } = found ?? {};
+    // Any negative offset that a Kafka client has committed is listed as -1, and would never match.
+    const isComparable = expected !== undefined && (found === undefined || offset >= 0);
+    const replaces = isComparable ? { offset, metadata } : undefined;
+    return { topic, partition, offset: newOffset, replaces };
+  });
+  return admin.alterGroupOffsets(groupId, changes);
+}
+
+/** The coordinator refuses each partition by itself, and an attempt may succeed without an answer. */
+async function explainFailure(admin: Admin, change: Change, thrown: unknown): Promise<void> {
+  const { groupId, offsets, type } = change;
+  const { code, message, retriable } = toOttlaError(thrown);
+  if (retriable) throw thrown;
+  const { positions } = await admin.describeGroupPositions(groupId, { type });
+  const now = new Map(positions.map((each) => [keyOf(each), each.offset]));
+  const moves = offsets.filter(isMove);
+  const made = moves.filter((each) => now.get(keyOf(each)) === each.newOffset).length;
+  const isConflict = code === "INVALID_UPDATE_VERSION";
+  if (made === 0) throw isConflict ? outdated(groupId) : thrown;
+  if (isConflict && offsets.every((each) => now.get(keyOf(each)) === each.newOffset)) return;
+  const text = `only ${made} of ${count(moves.length, "partition")} ${made === 1 ? "was" : "were"} reset: ${message}`;
+  throw new OttlaError(code, text, { cause: thrown });
+}
+
+function isMove({ currentOffset, newOffset }: PlannedOffset): boolean {
+  return currentOffset !== newOffset;
+}
+
+function resultOf({ offsets, type }: Change, isExecuted: boolean): Result {
+  if (!isExecuted) return nothingToDo("This is a preview. Nothing was changed.");
+  // A share group also forgets which records after its start offset are finished.
+  if (type !== "share" && !offsets.some(isMove))
+    return nothingToDo("The group already has these offsets.");
+  return done(`Reset the offsets of ${count(offsets.length, "partition")}.`);
+}
+
+function outdated(groupId: string): OttlaError {
+  const message = `nothing was reset: the offsets of group ${shownGroup(groupId)} or their topics have changed since the preview`;
+  return new OttlaError("PREVIEW_OUTDATED", message, { field: "previewed" });
 }
 
 /** Fails before planning, although the broker checks this too. A missing group counts as empty. */
@@ -77,9 +162,20 @@ function checkEmpty(group: GroupDescription | undefined): void {
   );
 }
 
-function allOf(groupId: string, committed: readonly GroupPosition[]): readonly TopicPartition[] {
-  if (committed.length > 0) return committed;
-  const message = `group ${shownGroup(groupId)} has no committed offsets`;
+/** A partition without an offset belongs to the group too, unless the target is relative to that offset. */
+function allOf(
+  { groupId, target, topics }: Reset,
+  { hasHiddenTopics, positions, topics: subscribed }: GroupPositions,
+): readonly TopicPartition[] {
+  const names = new Set([...positions.map(({ topic }) => topic), ...subscribed]);
+  const scopes = [...names]
+    .filter((name) => topics.has(name))
+    .map((topic) => ({ topic, partitions: undefined }));
+  const isRelative = target?.type === "shift" || target?.type === "current";
+  const all = isRelative ? positions : inScope(scopes, topics);
+  if (all.length > 0) return all;
+  const where = hasHiddenTopics ? " in the topics that you may describe" : "";
+  const message = `group ${shownGroup(groupId)} has no committed offsets${where}`;
   throw new OttlaError("INVALID_REQUEST", message, { field: "topics" });
 }
 
@@ -113,13 +209,13 @@ async function planOf(admin: Admin, planning: Planning): Promise<readonly ResetO
   const { committed, target, topics, wanted } = planning;
   const metadataOf = metadataIn(topics);
   for (const one of wanted) {
-    const count = topics.get(one.topic)?.partitions.length;
+    const size = topics.get(one.topic)?.partitions.length;
     if (metadataOf(one) !== undefined) continue;
     const where = one.place === undefined ? "" : `${one.place}: `;
     const message =
-      count === undefined
+      size === undefined
         ? `topic ${one.topic} does not exist`
-        : `topic ${one.topic} has no partition ${one.partition}; its partitions are 0 to ${count - 1}`;
+        : `topic ${one.topic} has no partition ${one.partition}; its partitions are 0 to ${size - 1}`;
     throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", where + message, { field: "topic" });
   }
   const logs = await logOffsets(admin, wanted, metadataOf);
@@ -141,7 +237,9 @@ async function planOf(admin: Admin, planning: Planning): Promise<readonly ResetO
       atTimestamp: times.get(keyOf(one)) ?? null,
     };
     const planned = planOffset(partition, target ?? { type: "offset", offset: one.offset ?? 0 });
-    return { ...planned, newLag: Math.max(0, log.end - planned.newOffset) };
+    const move = planned.newOffset - Math.min(Math.max(current, log.start), log.end);
+    const newLag = Math.max(0, log.end - planned.newOffset);
+    return { ...planned, newLag, skipped: Math.max(0, move), repeated: Math.max(0, -move) };
   });
 }
 

@@ -2,17 +2,19 @@
 
 import { keyOf } from "../../../../client/admin/log-offsets.ts";
 import type { Admin, GroupListing } from "../../../../client/index.ts";
-import { toOttlaError } from "../../../../core/model/errors.ts";
+import { OttlaError } from "../../../../core/model/errors.ts";
 import { isApplication } from "../../../../streams/runtime/admin/application-list.ts";
 import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
 import { readRanges } from "../../../services/gateway/read/ranges.ts";
+import { deletionLoss } from "../../../services/inspect/group-deletion.ts";
 import { explainGroup } from "../../../services/inspect/group-explain.ts";
 import {
+  availableFacts,
   factsToExplain,
   type GroupFacts,
   type GroupPartition,
-  groupFacts,
 } from "../../../services/inspect/group-facts.ts";
+import { progressOf, totalLag } from "../../../services/inspect/group-progress.ts";
 import { resetOffsets } from "../../../services/inspect/reset-offsets.ts";
 import { IdPageQuery, IdQuery } from "../contract.ts";
 import {
@@ -28,6 +30,8 @@ import { type Call, type Route, route } from "../route.ts";
 
 /** Operators look at groups during an outage, so a silent broker may cost only this long. */
 const PATIENCE_MS = 1_500;
+/** The coordinators of listed groups have just answered, but may be busy. */
+const DESCRIBE_MS = 5_000;
 const SUMMARIES_COUNT = 100;
 
 export const GROUP_ROUTES: readonly Route[] = [
@@ -49,13 +53,15 @@ export const GROUP_ROUTES: readonly Route[] = [
         const complete = listed.missing.length === 0;
         if (query.topic === undefined) {
           const [shown, page] = pageOf(found, query);
-          return { groups: (await summaries(admin, shown)).groups, complete, ...page };
+          return { groups: (await summaries(exchange, admin, shown)).groups, complete, ...page };
         }
         // Only its offsets and members tell whether a group reads the topic.
         const parts = [];
         for (let at = 0; at < found.length; at += SUMMARIES_COUNT) {
           exchange.signal.throwIfAborted();
-          parts.push(await summaries(admin, found.slice(at, at + SUMMARIES_COUNT), query.topic));
+          parts.push(
+            await summaries(exchange, admin, found.slice(at, at + SUMMARIES_COUNT), query.topic),
+          );
         }
         const readers = parts.flatMap((part) => part.groups);
         const [groups, page] = pageOf(readers, query);
@@ -75,7 +81,10 @@ export const GROUP_ROUTES: readonly Route[] = [
       const id = query.id ?? params.group;
       const readsSettings = exchange.broker.allows("describe-configs", "group", id);
       const described = await gateway.withAdmin(exchange.caller, (admin) =>
-        factsToExplain(admin, [id], { readsSettings }),
+        factsToExplain(admin, [id], {
+          readsSettings,
+          nowMs: exchange.context.ports.clock.wallMs(),
+        }),
       );
       const facts = described[0] as GroupFacts;
       const [shown, page] = pageOf(facts.partitions, query);
@@ -104,16 +113,21 @@ export const GROUP_ROUTES: readonly Route[] = [
         };
       });
       const { members, stateTimestampMs: _sinceMs, ...group } = facts.group;
-      const { findings, sinceMs } = explainGroup(facts, nowMs);
+      const { findings, progress, sinceMs } = explainGroup(facts, nowMs);
       const times = partitions.flatMap(({ lagMs }) => lagMs ?? []);
+      const isTimed = times.length > 0 && times.length === shown.length && !facts.hasHiddenTopics;
       return {
         ...group,
         sinceMs,
         members: members.map(
           ({ rebalanceTimeoutMs: _rebalance, sessionTimeoutMs: _session, ...each }) => each,
         ),
-        lag: totalLag(facts.partitions),
-        lagMs: times.length === 0 ? null : Math.max(...times),
+        topics: topicsOf(facts.partitions),
+        ...totalLag(facts),
+        hasHiddenTopics: facts.hasHiddenTopics === true,
+        progress,
+        lagMs: isTimed ? Math.max(...times) : null,
+        deletionLoss: deletionLoss(facts),
         findings,
         streamsApplication: isApplication({ group: facts.group, offsets: facts.commits ?? [] }),
         partitions,
@@ -143,54 +157,64 @@ export const GROUP_ROUTES: readonly Route[] = [
     body: OffsetReset,
     response: ResetPlan,
     handle: async ({ body, exchange: { caller }, gateway, params, query }) => {
-      const { execute = false, to: target } = body;
+      const { execute = false, previewed, to: target } = body;
+      if (previewed === undefined ? target === undefined : (target ?? body.topics) !== undefined) {
+        const message = "expected either to, with optional topics, or previewed";
+        throw new OttlaError("INVALID_REQUEST", message, { field: "to" });
+      }
       const groupId = query.id ?? params.group;
       const scopes = body.topics?.map(({ partitions, topic }) => ({ topic, partitions }));
       const all = await gateway.withLocalAdmin(caller, (admin) => admin.listTopics());
       const topics = new Map(all.map((topic) => [topic.name, topic]));
-      const offsets = await gateway.withAdmin(caller, (admin) =>
-        resetOffsets(admin, { groupId, topics, scopes, target, execute }),
+      const plan = await gateway.withAdmin(caller, (admin) =>
+        resetOffsets(admin, { groupId, topics, scopes, target, previewed, execute }),
       );
-      return { groupId, executed: execute, offsets };
+      return { groupId, executed: execute, ...plan };
     },
   }),
 ];
 
 /** With `topic`, it leaves out the groups that do not read it, and counts only the lag in it. */
-async function summaries(admin: Admin, listed: readonly GroupListing[], topic?: string) {
-  const facts = await factsIfAvailable(
-    admin,
-    listed.map(({ groupId }) => groupId),
-  );
-  const groups = listed.flatMap(({ groupId, membersCount, protocolType, state, type }, index) => {
-    const { partitions = [] } = facts[index] ?? {};
-    const topics = [...new Set(partitions.map((each) => each.topic))];
-    if (topic !== undefined && !topics.includes(topic)) return [];
-    const lag = totalLag(partitions.filter((each) => each.topic === (topic ?? each.topic)));
-    return [{ groupId, type, state, protocolType, members: membersCount, topics, lag }];
-  });
-  return { groups, complete: facts.length === listed.length };
-}
-
-/** A group that was just deleted, or whose coordinator just failed, must not hide the list. */
-async function factsIfAvailable(
+async function summaries(
+  { broker, context }: Call["exchange"],
   admin: Admin,
-  ids: readonly string[],
-): Promise<readonly GroupFacts[]> {
-  try {
-    return ids.length === 0 ? [] : await groupFacts(admin, ids);
-  } catch (thrown) {
-    const { code, retriable } = toOttlaError(thrown);
-    if (retriable || code === "GROUP_ID_NOT_FOUND") return [];
-    throw thrown;
-  }
+  listed: readonly GroupListing[],
+  topic?: string,
+) {
+  const nowMs = context.ports.clock.wallMs();
+  // Describe on the cluster lists every group, and each refused description would be audited.
+  const ids = listed
+    .map(({ groupId }) => groupId)
+    .filter((id) => broker.allows("describe", "group", id));
+  const found = await availableFacts(admin, ids, { nowMs, timeoutMs: DESCRIBE_MS });
+  const byId = new Map(found.map((facts) => [facts.group.groupId, facts]));
+  const groups = listed.flatMap(({ groupId, membersCount, protocolType, state, type }) => {
+    const whole = byId.get(groupId);
+    const topics = topicsOf(whole?.partitions ?? []);
+    if (topic !== undefined && !topics.includes(topic)) return [];
+    const facts = whole && topic !== undefined ? inTopic(whole, topic) : whole;
+    return {
+      groupId,
+      type,
+      state,
+      protocolType,
+      members: membersCount,
+      topics,
+      ...totalLag(facts ?? { partitions: [] }),
+      hasHiddenTopics: whole?.hasHiddenTopics === true,
+      progress: facts === undefined ? ("unknown" as const) : progressOf(facts, nowMs),
+    };
+  });
+  return { groups, complete: found.length === listed.length };
 }
 
-/** Unknown if nothing is committed or a leader did not answer, because a partial sum would mislead. */
-function totalLag(partitions: readonly GroupPartition[]): number | null {
-  const committed = partitions.filter(({ currentOffset }) => currentOffset !== null);
-  if (committed.length === 0 || committed.some(({ lag }) => lag === null)) return null;
-  return committed.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+function inTopic(facts: GroupFacts, topic: string): GroupFacts {
+  const partitions = facts.partitions.filter((each) => each.topic === topic);
+  return { ...facts, partitions, hasHiddenTopics: false, unknownTopics: [] };
+}
+
+function topicsOf(partitions: readonly GroupPartition[]): string[] {
+  return [...new Set(partitions.map(({ topic }) => topic))];
 }
 
 /** The timestamp of each partition's next record, as far as the leaders deliver it in time. */

@@ -324,7 +324,7 @@ describe("administration", () => {
       expect(listed.transactions).toMatchObject([
         { partitions: [{ topic: "paid", partition: 0 }] },
       ]);
-      expect((await api("POST /transactions/payer/abort")).status).toBe(204);
+      expect((await api("POST /transactions/payer/abort")).json.outcome).toBe("done");
     });
     await expect(aborted).rejects.toMatchObject({ code: "TRANSACTION_ABORTED" });
     await eventually(async () =>

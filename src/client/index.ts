@@ -97,6 +97,9 @@ export type {
   SchedulePage,
 } from "./admin/schedule-admin.ts";
 export type {
+  AccessChange,
+  AccessFindings,
+  AccessPlan,
   AclBinding,
   AclExplanation,
   AclFilter,

@@ -143,6 +143,7 @@ describe("Admin", () => {
   const entity = { user: "a", clientId: "c" };
   const calls = {
     createAcls: [[acl], call],
+    checkAccess: [{ acls: [acl], users: ["a"] }, call],
     describeAcls: [acl, call],
     deleteAcls: [[acl], call],
     whoAmI: [call],

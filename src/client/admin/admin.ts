@@ -3,15 +3,15 @@
  * one convert the messages, and make the calls that take several requests.
  */
 
+import { toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { RetentionHold } from "../../core/model/retention-hold.ts";
 import type { Uncopied } from "../../core/model/uncopied.ts";
-import { quotaWarnings } from "../../core/security/quota/entity.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
-import type { UnaryCalls, UnaryName } from "../cluster/messages.ts";
+import type { ItemResultMessage, UnaryCalls, UnaryName } from "../cluster/messages.ts";
 import type { CallOptions as Call } from "../cluster/transport.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import { closedError } from "../errors.ts";
@@ -91,6 +91,9 @@ import type {
 } from "./reassignment-types.ts";
 import * as schedules from "./schedule-admin.ts";
 import type {
+  AccessChange,
+  AccessFindings,
+  AccessPlan,
   AclBinding,
   AclExplanation,
   AclFilter,
@@ -636,11 +639,40 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Creating an ACL that exists succeeds. Rejects with SECURITY_DISABLED without an authorizer. */
-  async createAcls(acls: readonly NewAcl[], options: CallOptions = {}): Promise<void> {
+  /**
+   * Creating an ACL that exists succeeds. If one ACL can never match, it adds none, and rejects with
+   * INVALID_REQUEST. Rejects with SECURITY_DISABLED without an authorizer.
+   */
+  async createAcls(
+    acls: readonly NewAcl[],
+    options: CallOptions = {},
+  ): Promise<readonly AccessChange[]> {
     const request = { acls: security.newAcls(acls, "acls") };
     const { results } = await this.#change("CreateAcls", request, parse.callOptions(options));
-    security.throwFirstResult(results, "acls");
+    return this.#accessChanges(results, "acls");
+  }
+
+  /** Returns the refusals and warnings that ACLs, users and quotas would get for having no effect. */
+  async checkAccess(plan: AccessPlan, options: CallOptions = {}): Promise<AccessFindings> {
+    const request = security.accessPlan(plan, "plan");
+    const response = await this.#read("CheckAccess", request, parse.callOptions(options)).catch(
+      (thrown: unknown) => {
+        if (toOttlaError(thrown).code !== "UNSUPPORTED_VERSION") throw thrown;
+        return undefined;
+      },
+    );
+    return security.accessFindings(request, response);
+  }
+
+  #accessChanges(results: readonly ItemResultMessage[], field: string): readonly AccessChange[] {
+    security.throwFirstResult(results, field);
+    return this.#logged(results.map(security.accessChange));
+  }
+
+  #logged(changes: readonly AccessChange[]): readonly AccessChange[] {
+    for (const warning of new Set(changes.flatMap(({ warnings }) => warnings)))
+      this.#options.logger?.warn({}, warning);
+    return changes;
   }
 
   /** Returns the ACLs that match the filter. Default: all of them. */
@@ -692,15 +724,23 @@ export class Admin implements AsyncDisposable {
   /**
    * Creates a user. The password works for PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and Basic logins.
    * The password travels to the broker, so use TLS. Rejects with DUPLICATE_RESOURCE if the user
-   * exists.
+   * exists, and with INVALID_REQUEST for a name that could not log in.
    */
-  async createUser(name: string, password: string, options: CallOptions = {}): Promise<void> {
-    await this.#setPassword(name, password, true, options);
+  async createUser(
+    name: string,
+    password: string,
+    options: CallOptions = {},
+  ): Promise<AccessChange> {
+    return await this.#setPassword(name, password, true, options);
   }
 
   /** Changes a password, which ends the user's sessions. Rejects with RESOURCE_NOT_FOUND. */
-  async alterUser(name: string, password: string, options: CallOptions = {}): Promise<void> {
-    await this.#setPassword(name, password, false, options);
+  async alterUser(
+    name: string,
+    password: string,
+    options: CallOptions = {},
+  ): Promise<AccessChange> {
+    return await this.#setPassword(name, password, false, options);
   }
 
   async #setPassword(
@@ -708,20 +748,26 @@ export class Admin implements AsyncDisposable {
     password: string,
     create: boolean,
     options: CallOptions,
-  ): Promise<void> {
+  ): Promise<AccessChange> {
     const request = {
       name: string(name, "name"),
       password: security.password(password, "password"),
       create,
     };
-    await this.#change("SetUserPassword", request, parse.callOptions(options));
+    const { result } = await this.#change("SetUserPassword", request, parse.callOptions(options));
+    const change = security.accessChange(result);
+    this.#logged([change]);
+    return change;
   }
 
   /** Deletes the users' credentials. Their ACLs and quotas stay. Rejects with RESOURCE_NOT_FOUND. */
-  async deleteUsers(names: readonly string[], options: CallOptions = {}): Promise<void> {
+  async deleteUsers(
+    names: readonly string[],
+    options: CallOptions = {},
+  ): Promise<readonly AccessChange[]> {
     const request = { names: parse.names(names, "names") };
     const { results } = await this.#change("DeleteUsers", request, parse.callOptions(options));
-    security.throwFirstResult(results, "names");
+    return this.#accessChanges(results, "names");
   }
 
   /** Returns the users in the cluster's metadata. They are sorted by name. */
@@ -732,20 +778,16 @@ export class Admin implements AsyncDisposable {
 
   /**
    * Sets or removes quotas. `request_percentage` and `connection_creation_rate` are stored, but not
-   * enforced.
+   * enforced. Rejects with INVALID_REQUEST for a name that would limit no client.
    */
   async alterClientQuotas(
     alterations: readonly QuotaAlteration[],
     options: ChangeOptions = {},
-  ): Promise<void> {
+  ): Promise<readonly AccessChange[]> {
     const changes = security.quotaChanges(alterations, "alterations");
     const { validateOnly = false, ...call } = parse.changeOptions(options);
     const { results } = await this.#change("AlterClientQuotas", { changes, validateOnly }, call);
-    for (const { entity, values } of alterations) {
-      for (const warning of quotaWarnings(entity, values))
-        this.#options.logger?.warn({ entity }, warning);
-    }
-    security.throwFirstResult(results, "alterations");
+    return this.#accessChanges(results, "alterations");
   }
 
   /** Returns the quotas that match the filter. Default: all of them. */
@@ -766,11 +808,11 @@ export class Admin implements AsyncDisposable {
   async alterTopicLimits(
     alterations: readonly TopicLimitAlteration[],
     options: ChangeOptions = {},
-  ): Promise<void> {
+  ): Promise<readonly AccessChange[]> {
     const changes = limitChanges(alterations, "alterations");
     const { validateOnly = false, ...call } = parse.changeOptions(options);
     const { results } = await this.#change("AlterTopicLimits", { changes, validateOnly }, call);
-    security.throwFirstResult(results, "alterations");
+    return this.#accessChanges(results, "alterations");
   }
 
   /** Returns the limits that the caller may see, by prefix, with the existing topics that break them. */

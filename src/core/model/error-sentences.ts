@@ -47,6 +47,11 @@ export function pendingProducerIdIn(message: string): number | undefined {
   return id === undefined ? undefined : Number(id);
 }
 
+/** The client that a broker refused for lack of a right. */
+export function deniedPrincipalIn(message: string): string | undefined {
+  return /((?:User|Group):.*) lacks the right to /s.exec(message)?.[1];
+}
+
 /**
  * The claim or the signature for which a broker refused a token. Kafka's SASL response has only a
  * code and a message.

@@ -117,7 +117,9 @@ const RANGES = [
 export function checkTopicLimit(limit: TopicLimitAlteration): void {
   const { prefix } = limit;
   if (!/^[\w.-]*$/.test(prefix) || prefix.length > LIMITS.topicNameCharacters) {
-    const message = `prefix is ${JSON.stringify(prefix.slice(0, 80))}; expected the start of a topic name, without wildcards, or "" for all topics`;
+    const meant = /^\s*([\w.-]{1,80})[\s*]*$/.exec(prefix)?.[1];
+    const advice = meant === undefined ? "" : `; did you mean "${meant}"?`;
+    const message = `prefix is ${JSON.stringify(prefix.slice(0, 80))}; expected the start of a topic name, without wildcards, or "" for all topics${advice}`;
     throw new OttlaError("INVALID_REQUEST", message, { field: "prefix" });
   }
   for (const [field, least, most] of RANGES) {

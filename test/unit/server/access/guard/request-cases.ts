@@ -409,6 +409,7 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
     [DESCRIBE],
     { principal: "User:other", operation: "read", resourceType: "topic", resourceName: "t" },
   ],
+  CheckAccess: [[DESCRIBE], { users: ["other"] }],
   WhoAmI: [[], {}],
   SetUserPassword: [[ALTER], { name: "other", password: "a long password" }],
   DeleteUsers: [[ALTER], { names: ["other"] }],

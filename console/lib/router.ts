@@ -59,10 +59,19 @@ export const queueHref = (id: string): string => idHref("queues", id);
 
 export const applicationHref = (id: string): string => href(["streams", id]);
 
+/**
+ * Closing a dialog makes its history entry equal to the one that opened it. Such an entry is spare: the
+ * next page reuses it, and Back skips its twin.
+ */
+const isSpare = (): boolean => history.state?.opener === location.href;
+let wasSpare = isSpare();
+
 export function navigate(to: string, { replace = false } = {}): void {
   const url = new URL(to, location.href);
-  if (replace || url.href === location.href) history.replaceState(null, "", url);
-  else history.pushState(null, "", url);
+  if (replace || url.href === location.href || isSpare())
+    history.replaceState(history.state, "", url);
+  else history.pushState({ opener: location.href }, "", url);
+  wasSpare = isSpare();
   if (url.pathname !== address.value.pathname) scrollTo(0, 0);
   address.value = url;
 }
@@ -75,6 +84,8 @@ export function setParams(changes: Query): void {
 /** Makes plain links within the console navigate without loading the document again. */
 export function startRouter(): void {
   addEventListener("popstate", () => {
+    if (wasSpare && location.href === address.value.href) history.back();
+    wasSpare = isSpare();
     address.value = new URL(location.href);
   });
   addEventListener("click", (event) => {

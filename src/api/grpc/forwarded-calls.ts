@@ -92,9 +92,13 @@ export class ForwardedCalls {
     const broker = this.#options.broker.as(callerOf(open, listenerName));
     const call = { peer, clientAddress };
     switch (open.method) {
-      case "Produce":
-        serveProduce({ broker, ports, stream: this.#bidi(call, CODECS.ProduceRequest) });
+      case "Produce": {
+        const stream = this.#bidi(call, CODECS.ProduceRequest);
+        // The gateway refuses further writes while a quota pauses the stream.
+        stream.givesFeedback = true;
+        serveProduce({ broker, ports, stream });
         return;
+      }
       case "Fetch": {
         const stream = this.#bidi(call, CODECS.FetchRequest);
         serveFetch({ broker, stream, maxBytes: config.fetchMaxBytes, memory: this.#memory });

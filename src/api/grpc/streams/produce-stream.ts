@@ -88,15 +88,16 @@ class ProduceStream implements ProduceSender {
   }
 
   /** Keeps the producer from timing out requests that the broker has yet to read. */
-  #reportDelay(): void {
+  #reportDelay(throttleMs = 0): void {
     if (!this.#stream.givesFeedback || this.#stream.full) return;
-    this.#stream.write(encodeMessage(CODECS.ProduceResponse, { throttled: true }));
+    this.#stream.write(encodeMessage(CODECS.ProduceResponse, { throttled: true, throttleMs }));
   }
 
   #checkQuota(): void {
     this.#throttle?.cancel();
-    const waitMs = Math.min(this.#broker.throttleMs("producer_byte_rate"), THROTTLE_CHECK_MS);
-    if (waitMs > 0) this.#reportDelay();
+    const throttleMs = this.#broker.throttleMs("producer_byte_rate");
+    const waitMs = Math.min(throttleMs, THROTTLE_CHECK_MS);
+    if (waitMs > 0) this.#reportDelay(throttleMs);
     this.#throttle =
       waitMs === 0 ? undefined : this.#ports.timers.after(waitMs, () => this.#checkQuota());
     this.#adjustReading();

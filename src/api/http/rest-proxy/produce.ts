@@ -41,7 +41,7 @@ export async function produce(
   topic: string,
   partition?: number,
 ): Promise<unknown> {
-  requireQuota(exchange, "producer_byte_rate");
+  await requireQuota(exchange, "producer_byte_rate");
   const text = await bodyText(exchange, [JSON_FORMAT, BINARY_FORMAT]);
   // The response must have offsets in the topic, which a deduplicated record gets only later.
   refuseIdempotencyKey(exchange, "the REST Proxy API, unlike /api/v1/topics/{topic}/records");

@@ -38,6 +38,8 @@ export interface ConnectionOptions {
   readonly open: () => PeerStream<GatewayUp, GatewayDown>;
   /** Gets the size of each fetch response. */
   readonly onFetched?: ((bytes: number) => void) | undefined;
+  /** Gets the wait of each notice that a quota pauses a Produce stream. */
+  readonly onThrottled?: ((waitMs: number) => void) | undefined;
 }
 
 interface CallEvents {
@@ -100,7 +102,13 @@ export class GatewayConnection implements Connection {
   }
 
   openProduce(events: StreamEvents<ProduceResponse>): ProduceStream {
-    return this.#stream("Produce", events);
+    return this.#stream("Produce", {
+      onMessage: (response) => {
+        if (response.throttleMs) this.#options.onThrottled?.(response.throttleMs);
+        events.onMessage(response);
+      },
+      onEnd: (...end) => events.onEnd(...end),
+    });
   }
 
   openFetch(events: StreamEvents<FetchResponse>): ClientStream<FetchRequest> {

@@ -36,6 +36,7 @@ import { LastInflated } from "./read/last-inflated.ts";
 import { ReadMemory } from "./read/read-memory.ts";
 import { FETCH_SIZES, type SourceOptions } from "./read/source-options.ts";
 import { recordRefusal, type UnbatchedRecord } from "./record-refusal.ts";
+import { Throttles } from "./throttles.ts";
 
 export type Acks = "all" | 1 | 0;
 
@@ -58,6 +59,7 @@ export class Gateway {
   readonly ports: Ports;
   readonly filters: Filters;
   readonly memory: ReadMemory;
+  readonly throttles: Throttles;
   readonly #options: GatewayOptions;
   readonly #pool: ClientPool;
   readonly #last: LastInflated;
@@ -68,6 +70,7 @@ export class Gateway {
     this.ports = options.ports;
     this.filters = new Filters(options.ports);
     this.memory = new ReadMemory(options.ports);
+    this.throttles = new Throttles(options.ports.clock);
     this.#last = new LastInflated(options.ports.timers);
     this.#pool = new ClientPool(options.ports.timers, GATEWAY_LIMITS);
   }
@@ -264,6 +267,7 @@ export class Gateway {
         timers,
         open,
         onFetched,
+        onThrottled: (waitMs) => this.throttles.note(caller, formatAddress(address), waitMs),
         name: formatAddress(address),
       });
     }

@@ -56,7 +56,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
     response: ProduceResponse,
     handle: async ({ exchange, gateway, params: { topic }, query }) => {
-      requireQuota(exchange, "producer_byte_rate");
+      await requireQuota(exchange, "producer_byte_rate");
       const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
       let records = await recordsIn(exchange, jsonParts);
       records = withIdempotencyKey(exchange, { topic, query, records });
@@ -93,7 +93,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     response: RecordPage,
     events: TailEvent,
     handle: async (call) => {
-      requireQuota(call.exchange, "consumer_byte_rate");
+      await requireQuota(call.exchange, "consumer_byte_rate");
       await call.gateway.memory.use(call.exchange.client, (share) => sendRecords(call, share));
       return SENT;
     },

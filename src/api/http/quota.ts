@@ -3,8 +3,14 @@ import type { ByteRateKey } from "../../core/security/quota/rates.ts";
 import { HttpError } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
 
-export function requireQuota({ caller, context, response }: Exchange, key: ByteRateKey): void {
-  const seconds = Math.ceil(context.broker.as(caller).throttleMs(key) / 1_000);
+/** A write that a partition's leader would hold back is refused like one above this broker's own count. */
+export async function requireQuota(
+  { caller, context, response }: Exchange,
+  key: ByteRateKey,
+): Promise<void> {
+  const leadersMs =
+    key === "producer_byte_rate" ? (await context.gateway()).throttles.waitMs(caller) : 0;
+  const seconds = Math.ceil(Math.max(leadersMs, context.broker.as(caller).throttleMs(key)) / 1_000);
   if (seconds === 0) return;
   response.setHeader("retry-after", seconds);
   throw new HttpError(

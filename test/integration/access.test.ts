@@ -115,7 +115,7 @@ test("each client names the right that it lacks", async () => {
   );
   expect(codes).toEqual([
     "TOPIC",
-    "CLUSTER",
+    "TOPIC",
     "TRANSACTIONAL_ID",
     "TOPIC",
     "TOPIC",
@@ -123,6 +123,9 @@ test("each client names the right that it lacks", async () => {
     "TOPIC",
     "CLUSTER",
   ]);
+  expect((await run("produce orders", options.auth, "x\n")).stderr).toContain(
+    "User:bob lacks the right to write on topic orders",
+  );
 });
 
 test("running clients fail when their user is deleted", async () => {

@@ -3,8 +3,10 @@
  * It drains the core once in each event loop turn in which something happened, and executes the
  * effects.
  */
+import { deniedPrincipalIn } from "../../core/model/error-sentences.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
@@ -431,7 +433,7 @@ export class ProducerDriver {
       } catch (thrown) {
         const error = toOttlaError(thrown);
         if (isDenied(error)) {
-          this.core.failAll(error);
+          this.core.failAll((topic) => writeDenial(error, topic));
           return;
         }
         // After any other error, records wait for a producer id until `deliveryTimeoutMs`.
@@ -441,6 +443,15 @@ export class ProducerDriver {
       await timers.sleep(waitMs, signal);
     }
   }
+}
+
+/** A broker refuses a producer id only to a client that may write no topic, and names a right that it does not need. */
+function writeDenial(cause: OttlaError, topic: string): OttlaError {
+  if (cause.code !== "CLUSTER_AUTHORIZATION_FAILED") return cause;
+  const client = deniedPrincipalIn(cause.message) ?? "the client";
+  const resource = topic === SCHEDULED_TOPIC ? "any topic" : `topic ${topic}`;
+  const message = `${client} lacks the right to write on ${resource}`;
+  return new OttlaError("TOPIC_AUTHORIZATION_FAILED", message, { cause });
 }
 
 function lossError(cause: OttlaError): OttlaError {

@@ -477,9 +477,10 @@ export class ProducerCore<Attachment> {
   }
 
   /** Fails every batch, for a producer that closes without waiting or aborts its transaction. */
-  failAll(error: OttlaError): void {
+  failAll(error: OttlaError | ((topic: string) => OttlaError)): void {
     for (const batch of [...this.#unsettled]) {
-      if (batch.parts === undefined) this.#fail(batch, error);
+      if (batch.parts !== undefined) continue;
+      this.#fail(batch, typeof error === "function" ? error(batch.queue.topic) : error);
     }
   }
 

@@ -7,13 +7,13 @@ import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { WORKER_SETTINGS } from "../core/model/worker-settings.ts";
 import type { AclBinding } from "../core/security/acl/binding.ts";
 import { SECURITY_LIMITS } from "../core/security/limits.ts";
+import { accessFindings } from "./access-findings.ts";
 import { refuseIfAny } from "./core/mistakes.ts";
 import type { Consent, Plan, Policy, Resources, Step } from "./core/model.ts";
 import { planOf, unconfirmed } from "./core/plan.ts";
 import { settingsWarnings, tieringWarnings } from "./core/plan-topics.ts";
 import { readCurrent } from "./read-current.ts";
 import { batchesOf, type Context, send } from "./requests.ts";
-import { groupWarnings } from "./rights.ts";
 import { Subjects } from "./subjects.ts";
 import { isDenied, Target } from "./target.ts";
 import { limitWarnings, type Refusal, refusalsOf } from "./validate.ts";
@@ -39,13 +39,15 @@ export async function compare(
   const refusals: Comparison["refusals"] = (steps, allowed) =>
     refusalsOf(steps, wanted, current, { target, subjects, allowed, validateOnly: true });
   const plan = planOf(wanted, current, policy);
+  const access = await accessFindings(target.admin, wanted, plan.steps);
   return {
     ...plan,
+    conflicts: [...plan.conflicts, ...access.conflicts],
     warnings: [
       ...plan.warnings,
       ...settingsWarnings(wanted.topics),
       ...tieringWarnings(wanted.topics, current),
-      ...(await groupWarnings(target.admin, wanted)),
+      ...access.warnings,
       ...(await limitWarnings(target, plan.steps, wanted, current)),
     ],
     refusals,

@@ -2,9 +2,7 @@
 import type { Admin } from "../client/admin/admin.ts";
 import type { CallerDescription } from "../client/index.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
-import { GROUP_PREFIX, GROUPS_DISABLED } from "../core/model/principals.ts";
 import type { AclOperation } from "../core/security/acl/binding.ts";
-import { about, type Resources } from "./core/model.ts";
 
 const DENIALS = {
   topic: "TOPIC_AUTHORIZATION_FAILED",
@@ -27,14 +25,6 @@ export async function requireRight(
     const message = `${principal} lacks the right to ${operation} on ${resourceType} ${resourceName}`;
     throw new OttlaError(DENIALS[resourceType], message);
   }
-}
-
-export async function groupWarnings(admin: Admin, wanted: Resources): Promise<string[]> {
-  const entry = wanted.acls.find(
-    ({ acls, principal }) => acls.length > 0 && principal.startsWith(GROUP_PREFIX),
-  );
-  if (entry === undefined || (await callerOf(admin))?.groupsEnabled) return [];
-  return [about(entry, GROUPS_DISABLED)];
 }
 
 /** Brokers up to 0.4.0 lack the call. */

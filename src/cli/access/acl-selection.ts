@@ -1,6 +1,5 @@
 /** Turns the options of `ottla acl` into ACLs and filters. */
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { GROUP_PREFIX } from "../../core/model/principals.ts";
 import {
   ACL_OPERATIONS,
   type AclBinding,
@@ -12,7 +11,7 @@ import {
   WILDCARD,
 } from "../../core/security/acl/binding.ts";
 import { collect } from "../arguments.ts";
-import { note, UsageError } from "../output.ts";
+import { UsageError } from "../output.ts";
 
 export interface AclSelection {
   readonly user?: readonly string[];
@@ -39,32 +38,6 @@ const PRODUCER: Rights = {
   "transactional-id": ["write", "describe"],
 };
 const CONSUMER: Rights = { topic: ["read", "describe"], group: ["read"] };
-/** The operations besides `all` that some request checks. */
-const MEANINGFUL: Rights = {
-  topic: [
-    "read",
-    "write",
-    "create",
-    "delete",
-    "alter",
-    "describe",
-    "describe-configs",
-    "alter-configs",
-  ],
-  group: ["read", "delete", "describe", "describe-configs", "alter-configs"],
-  "transactional-id": ["write", "describe", "two-phase-commit"],
-  subject: ["read", "write", "delete", "describe", "describe-configs", "alter-configs"],
-  cluster: [
-    "create",
-    "delete",
-    "alter",
-    "describe",
-    "cluster-action",
-    "describe-configs",
-    "alter-configs",
-    "idempotent-write",
-  ],
-};
 
 export function withSelection(command: Command): Command {
   const role = (flag: string, text: string) => new Option(flag, text).conflicts("operation");
@@ -114,9 +87,6 @@ function selectedPrincipals({ principal = [], user = [] }: AclSelection): string
 function principalOf(name: string): string {
   // An empty name, as from an unset shell variable, must not select anything.
   if (name === "") throw new UsageError("--user is empty");
-  if (name.startsWith(GROUP_PREFIX)) {
-    note(`warning: --user ${name} names the user User:${name}; for the group, use --principal`);
-  }
   return name.startsWith("User:") ? name : `User:${name}`;
 }
 
@@ -172,21 +142,9 @@ export function bindingsOf(options: AclSelection): AclBinding[] {
   }
   const permission = options.deny ? "deny" : "allow";
   const bindings = resources.flatMap((resource) => {
-    const { resourceName, resourceType: type } = resource;
+    const { resourceType: type } = resource;
     const named = operationsOn(type, options);
     if (named === undefined) throw new UsageError("give --operation, --producer or --consumer");
-    const allowed = ["all", ...(MEANINGFUL[type] ?? [])];
-    const odd = named.find((each) => !allowed.includes(each));
-    if (odd !== undefined) {
-      throw new UsageError(`a ${type} has no operation ${odd}; it has ${allowed.join(", ")}`);
-    }
-    // A deny with such a name would look like protection and match nothing.
-    const isWildcard = resourceName === WILDCARD && !options.prefixed;
-    if (type === "topic" && resourceName.includes(WILDCARD) && !isWildcard) {
-      throw new UsageError(
-        `topic ${resourceName} cannot match; * stands alone, and --prefixed takes the start of a name without *`,
-      );
-    }
     const patternType = options.prefixed && type !== "cluster" ? "prefixed" : "literal";
     return grantees.flatMap((principal) =>
       named.map(

@@ -1,15 +1,10 @@
 /** `ottla acl ...`: who may do what. */
 import { createReadStream } from "node:fs";
 import type { Command } from "commander";
-import { ruleOf } from "../../api/services/inspect/acl-rule.ts";
 import type { AclExplanation, AclQuestion, Admin, CallerDescription } from "../../client/index.ts";
-import {
-  GROUP_PREFIX,
-  GROUPS_DISABLED,
-  principalProblem,
-  principalWarnings,
-} from "../../core/model/principals.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { AclBinding, AclFilter } from "../../core/security/acl/binding.ts";
+import { storedAclWarning, unambiguous } from "../../core/security/ineffective.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { collect } from "../arguments.ts";
 import { type OutputOptions, withAdmin } from "../common.ts";
@@ -24,7 +19,7 @@ import {
   withSelection,
 } from "./acl-selection.ts";
 import { AclSuggestions, addCommand } from "./acl-suggestions.ts";
-import { type AccessOptions, accessCommand, offlineCommand, reportAll } from "./command.ts";
+import { type AccessOptions, accessCommand, offlineCommand, reportAll, warnOf } from "./command.ts";
 
 interface Options extends AccessOptions, AclSelection {
   readonly memberOf?: readonly string[];
@@ -47,7 +42,7 @@ export function registerAcl(program: Command): void {
   )
     .option(...PREFIXED)
     .option("--deny", "deny instead of allow; a deny wins over every allow")
-    .option("--dry-run", "print the ACLs without adding them")
+    .option("--dry-run", "check and print the ACLs without adding them")
     .action(add);
   command(
     "list",
@@ -93,11 +88,11 @@ export function registerAcl(program: Command): void {
 
 function printAcls(acls: readonly AclBinding[], options: OutputOptions): Promise<void> {
   const rows = acls.map((acl) => [
-    acl.principal,
+    unambiguous(acl.principal),
     styledIf(acl.permission === "deny", "bad", acl.permission),
     acl.operation,
     acl.resourceType,
-    acl.resourceName,
+    unambiguous(acl.resourceName),
     acl.patternType,
     acl.host,
   ]);
@@ -116,24 +111,30 @@ function callerOf(admin: Admin): Promise<CallerDescription | undefined> {
 
 async function add(options: Options): Promise<void> {
   const acls = bindingsOf(options);
-  const problem = options.principal?.map(principalProblem).find(Boolean);
-  if (problem !== undefined) throw new UsageError(`--principal ${problem}`);
-  for (const warning of new Set(acls.flatMap(({ principal }) => principalWarnings(principal))))
-    note(`warning: ${warning}`);
-  if (!options.dryRun) {
-    await withAdmin(options, async (admin) => {
-      await admin.createAcls(acls);
-      if (!acls.some(({ principal }) => principal.startsWith(GROUP_PREFIX))) return;
-      if (!(await callerOf(admin))?.groupsEnabled) note(`warning: ${GROUPS_DISABLED}`);
-    });
-  }
+  if (options.dryRun) return await check(acls, options);
+  const changes = await withAdmin(options, (admin) => admin.createAcls(acls));
   await printAcls(acls, options);
-  note(`${count(acls.length, "ACL")} ${options.dryRun ? "would be added" : "added"}`);
+  const addedCount = changes.filter(({ changed }) => changed).length;
+  const existing = `${count(acls.length - addedCount, "ACL")} existed already`;
+  if (addedCount === 0) note(`nothing to add: ${existing}`);
+  else note(`${count(addedCount, "ACL")} added${addedCount < acls.length ? `; ${existing}` : ""}`);
+  warnOf(changes);
+}
+
+async function check(acls: readonly AclBinding[], options: Options): Promise<void> {
+  const findings = (await withAdmin(options, (admin) => admin.checkAccess({ acls }))).acls;
+  const refusal = findings.find((each) => each.refusal !== null)?.refusal;
+  if (refusal) throw new OttlaError("INVALID_REQUEST", refusal);
+  await printAcls(acls, options);
+  note(`${count(acls.length, "ACL")} would be added`);
+  warnOf(findings);
 }
 
 async function list(options: Options): Promise<void> {
   const filters = filtersOf(options, "match");
-  await printAcls(await withAdmin(options, (admin) => matching(admin, filters)), options);
+  const acls = await withAdmin(options, (admin) => matching(admin, filters));
+  await printAcls(acls, options);
+  warnOf([{ warnings: acls.flatMap((acl) => storedAclWarning(acl) ?? []) }]);
 }
 
 async function remove(options: Options): Promise<void> {
@@ -172,7 +173,7 @@ async function ask(admin: Admin, options: Options): Promise<Answer[]> {
     bindings.map(async ({ operation, principal, resourceName, resourceType }) => {
       const question = { principal, host, operation, resourceType, resourceName };
       const explanation = await admin.explainAcl({ ...question, groups });
-      return { ...question, ...explanation, rule: ruleOf(explanation) };
+      return { ...question, ...explanation };
     }),
   );
 }

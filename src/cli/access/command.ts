@@ -1,7 +1,9 @@
 /** What `ottla user`, `ottla acl`, `ottla quota` and `ottla limit` share. */
 import { type Command, Option } from "commander";
+import type { AccessChange } from "../../client/index.ts";
+import type { Result } from "../../core/model/outcome.ts";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
-import { writeJson, writeLine } from "../output.ts";
+import { note, report, writeJson, writeLine } from "../output.ts";
 
 export interface AccessOptions extends ClusterOptions, OutputOptions {}
 
@@ -22,8 +24,17 @@ export function accessCommand(...all: Parameters<typeof offlineCommand>): Comman
   return withCluster(offlineCommand(...all));
 }
 
-export function report({ output }: OutputOptions, json: object, text: string): Promise<void> {
+export function print({ output }: OutputOptions, json: object, text: string): Promise<void> {
   return output === "json" ? writeJson(json) : writeLine(text);
+}
+
+export function reportAs({ output }: OutputOptions, json: object, result: Result): Promise<void> {
+  return output === "json" ? writeJson(json) : report(result);
+}
+
+export function warnOf(changes: readonly Pick<AccessChange, "warnings">[]): void {
+  for (const warning of new Set(changes.flatMap(({ warnings }) => warnings)))
+    note(`warning: ${warning}`);
 }
 
 /** Prints one JSON line for each item, or else the table. */

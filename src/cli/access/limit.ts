@@ -1,17 +1,13 @@
 /** `ottla limit ...`: limits for the topics whose names start with a prefix. */
 import { type Command, InvalidArgumentError } from "commander";
+import { changeLimit, violationLines } from "../../api/services/inspect/limit-change.ts";
 import { durationMs } from "../../core/base/quantities.ts";
-import { OttlaError } from "../../core/model/errors.ts";
-import {
-  formatRetention,
-  limitTitle,
-  TOPIC_LIMIT_RULES,
-  type TopicLimitDescription,
-} from "../../core/model/topic-limits.ts";
+import { done, nothingToDo } from "../../core/model/outcome.ts";
+import { formatRetention, limitTitle, TOPIC_LIMIT_RULES } from "../../core/model/topic-limits.ts";
 import { integer } from "../arguments.ts";
 import { withAdmin } from "../common.ts";
-import { count, formatTable, note, UsageError } from "../output.ts";
-import { type AccessOptions, accessCommand, report, reportAll } from "./command.ts";
+import { formatTable, UsageError } from "../output.ts";
+import { type AccessOptions, accessCommand, reportAll, reportAs, warnOf } from "./command.ts";
 
 type Value = number | "none";
 
@@ -85,23 +81,14 @@ async function set(prefix: string, options: SetOptions): Promise<void> {
       "specify a rule: --max-partitions, --min-replication-factor, --max-retention or --deletion-protection",
     );
   }
-  const limits = await withAdmin(options, async (admin) => {
-    await admin.alterTopicLimits([change]);
-    return await admin.describeTopicLimits();
-  });
-  const limit = limits.find((each) => each.prefix === prefix);
-  await report(options, change, `${limitTitle(change)} ${limit ? "is set" : "has no rules now"}`);
-  for (const line of limit ? violationLines(limit) : []) note(`warning: ${line}`);
-}
-
-function violationLines({ prefix, violations, violationsCount }: TopicLimitDescription): string[] {
-  const lines = violations.map(({ message, topic }) =>
-    topic === null ? message : `topic ${topic}: ${message}`,
-  );
-  const restCount = violationsCount - lines.length;
-  if (restCount > 0)
-    lines.push(`${limitTitle({ prefix })} has ${count(restCount, "unlisted violation")}`);
-  return lines;
+  const answer = await withAdmin(options, (admin) => changeLimit(admin, change));
+  const title = limitTitle(change);
+  const sets = TOPIC_LIMIT_RULES.some((name) => (change[name] ?? false) !== false);
+  const result = answer.changed
+    ? done(sets ? `${title} is set` : `the rules are removed from ${title}`)
+    : nothingToDo(`${title} is already as requested`);
+  await reportAs(options, change, result);
+  warnOf([answer]);
 }
 
 async function list(options: AccessOptions): Promise<void> {
@@ -131,15 +118,11 @@ async function list(options: AccessOptions): Promise<void> {
 
 async function remove(prefix: string, options: AccessOptions): Promise<void> {
   const title = limitTitle({ prefix });
-  await withAdmin(options, async (admin) => {
-    if (!(await admin.describeTopicLimits()).some((each) => each.prefix === prefix)) {
-      throw new OttlaError(
-        "INVALID_REQUEST",
-        `${title} does not exist, or you may not see it; see \`ottla limit list\``,
-      );
-    }
-    const removed = Object.fromEntries(TOPIC_LIMIT_RULES.map((rule) => [rule, null]));
-    await admin.alterTopicLimits([{ prefix, ...removed }]);
-  });
-  await report(options, { prefix, removed: true }, `${title} is removed`);
+  const rules = Object.fromEntries(TOPIC_LIMIT_RULES.map((rule) => [rule, null]));
+  const [change] = await withAdmin(options, (admin) =>
+    admin.alterTopicLimits([{ prefix, ...rules }]),
+  );
+  const removed = change?.changed === true;
+  const result = removed ? done(`${title} is removed`) : nothingToDo(`${title} does not exist`);
+  await reportAs(options, { prefix, removed }, result);
 }

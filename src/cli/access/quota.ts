@@ -2,7 +2,8 @@
 
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { parseQuantity } from "../../core/base/quantities.ts";
-import { OttlaError } from "../../core/model/errors.ts";
+import { done, nothingToDo } from "../../core/model/outcome.ts";
+import { storedQuotaWarnings, unambiguous } from "../../core/security/ineffective.ts";
 import {
   CLIENT_QUOTA_KEYS,
   type ClientQuota,
@@ -10,11 +11,10 @@ import {
   isEnforced,
   type QuotaEntity,
   type QuotaKey,
-  quotaWarnings,
 } from "../../core/security/quota/entity.ts";
 import { withAdmin } from "../common.ts";
-import { formatTable, note, UsageError } from "../output.ts";
-import { type AccessOptions, accessCommand, report, reportAll } from "./command.ts";
+import { formatTable, UsageError } from "../output.ts";
+import { type AccessOptions, accessCommand, reportAll, reportAs, warnOf } from "./command.ts";
 
 interface Options extends AccessOptions {
   readonly user?: string;
@@ -63,11 +63,6 @@ function labelOf(key: string): string {
   return isEnforced(key) ? key : `${key} (not enforced)`;
 }
 
-function warnOfUnenforced(quotas: readonly ClientQuota[]): void {
-  const warnings = new Set(quotas.flatMap(({ entity, values }) => quotaWarnings(entity, values)));
-  for (const warning of warnings) note(`warning: ${warning}`);
-}
-
 function keyOf(text: string): QuotaKey {
   const key = KEYS.find((each) => each === text.replace(/[.-]/g, "_"));
   if (key !== undefined) return key;
@@ -109,23 +104,33 @@ function titleOf({ clientId, ip, user }: QuotaEntity): string {
 
 async function set(values: ClientQuota["values"], options: Options): Promise<void> {
   const entity = entityOf(options);
-  await withAdmin(options, (admin) => admin.alterClientQuotas([{ entity, values }]));
-  const text = Object.entries(values).map((each) => each.join("="));
-  await report(options, { entity, values }, `${text.join(", ")} set for ${titleOf(entity)}`);
-  warnOfUnenforced([{ entity, values }]);
+  const changes = await withAdmin(options, (admin) =>
+    admin.alterClientQuotas([{ entity, values }]),
+  );
+  const text = Object.entries(values)
+    .map((each) => each.join("="))
+    .join(", ");
+  const result = changes.some(({ changed }) => changed)
+    ? done(`${text} set for ${titleOf(entity)}`)
+    : nothingToDo(`${titleOf(entity)} already has ${text}`);
+  await reportAs(options, { entity, values }, result);
+  warnOf(changes);
 }
 
 async function list(options: Options): Promise<void> {
   const quotas = await withAdmin(options, (admin) => admin.describeClientQuotas(filterOf(options)));
   const shown = (name: QuotaEntity["user"]): string =>
-    name === null ? "(default)" : (name ?? "-");
+    name === null ? "(default)" : unambiguous(name ?? "-");
   const rows = quotas.flatMap(({ entity: { clientId, ip, user }, values }) =>
     Object.entries(values).map((value) => [shown(user), shown(clientId), shown(ip), ...value]),
   );
   await reportAll(options, quotas, () =>
     formatTable(["User", "ClientId", "IP", "Quota", "Value"], rows),
   );
-  warnOfUnenforced(quotas);
+  const warnings = quotas.flatMap(({ entity, values }) =>
+    storedQuotaWarnings(entity, Object.keys(values)),
+  );
+  warnOf([{ warnings }]);
 }
 
 async function remove(names: readonly string[], options: Options): Promise<void> {
@@ -134,17 +139,16 @@ async function remove(names: readonly string[], options: Options): Promise<void>
   const removed = await withAdmin(options, async (admin) => {
     const [found] = await admin.describeClientQuotas({ ...entity, strict: true });
     const keys = wanted.filter((key) => found?.values[key] !== undefined);
-    if (keys.length === 0) {
-      const what = names.length === 0 ? "quota" : wanted.join(" or ");
-      throw new OttlaError("INVALID_REQUEST", `${titleOf(entity)} has no ${what}`);
-    }
+    if (keys.length === 0) return [];
     const values = Object.fromEntries(keys.map((key) => [key, null]));
-    await admin.alterClientQuotas([{ entity, values }]);
-    return keys;
+    const [change] = await admin.alterClientQuotas([{ entity, values }]);
+    return change?.changed ? keys : [];
   });
-  await report(
-    options,
-    { entity, removed },
-    `${removed.join(", ")} removed for ${titleOf(entity)}`,
-  );
+  const result =
+    removed.length > 0
+      ? done(`${removed.join(", ")} removed for ${titleOf(entity)}`)
+      : nothingToDo(
+          `${titleOf(entity)} has no ${names.length === 0 ? "quota" : wanted.join(" or ")}`,
+        );
+  await reportAs(options, { entity, removed }, result);
 }

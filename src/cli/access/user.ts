@@ -1,10 +1,13 @@
 /** `ottla user ...`: the users that log in with a password. */
 import { randomBytes } from "node:crypto";
 import { type Command, Option } from "commander";
+import { toOttlaError } from "../../core/model/errors.ts";
+import { done, nothingToDo } from "../../core/model/outcome.ts";
+import { unambiguous } from "../../core/security/ineffective.ts";
 import { withAdmin } from "../common.ts";
 import { formatTable, note, UsageError, writeJson, writeLine } from "../output.ts";
 import { promptSecret, readSecret, readSecretFile } from "../secret-input.ts";
-import { type AccessOptions, accessCommand, report, reportAll } from "./command.ts";
+import { type AccessOptions, accessCommand, reportAll, reportAs, warnOf } from "./command.ts";
 
 interface PasswordOptions extends AccessOptions {
   readonly newPasswordFile?: string;
@@ -74,24 +77,25 @@ async function setPassword(
   options: PasswordOptions,
 ): Promise<void> {
   const password = await newPassword(name, options);
-  await withAdmin(options, (admin) =>
+  const answer = await withAdmin(options, (admin) =>
     change === "created" ? admin.createUser(name, password) : admin.alterUser(name, password),
   );
   const result = { name, [change]: true };
   const text = `user ${name} ${change}`;
-  if (!options.generate) await report(options, result, text);
+  if (!options.generate) await reportAs(options, result, done(text));
   else if (options.output === "json") await writeJson({ ...result, password });
   else {
     // Standard output has only the password, so that it can be redirected to a file.
     note(`${text}; the password is not shown again`);
     await writeLine(password);
   }
+  warnOf([answer]);
 }
 
 async function list(options: AccessOptions): Promise<void> {
   const users = await withAdmin(options, (admin) => admin.listUsers());
   const rows = users.map(({ credentials, name }) => [
-    name,
+    unambiguous(name),
     credentials.map(({ mechanism }) => mechanism).join(","),
   ]);
   await reportAll(options, users, () => formatTable(["User", "Mechanisms"], rows));
@@ -101,8 +105,16 @@ async function remove(names: readonly string[], options: AccessOptions): Promise
   await withAdmin(options, async (admin) => {
     // One by one, so that the output shows what was deleted before an error.
     for (const name of new Set(names)) {
-      await admin.deleteUsers([name]);
-      await report(options, { name, deleted: true }, `user ${name} deleted`);
+      const changes = await admin.deleteUsers([name]).catch((thrown: unknown) => {
+        if (toOttlaError(thrown).code !== "RESOURCE_NOT_FOUND") throw thrown;
+        return [];
+      });
+      const deleted = changes.length > 0;
+      const result = deleted
+        ? done(`user ${name} deleted`)
+        : nothingToDo(`user ${name} does not exist`);
+      await reportAs(options, { name, deleted }, result);
+      warnOf(changes);
     }
   });
 }

@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import { GROUPS_DISABLED } from "../../core/model/principals.ts";
 import { withAdmin, withCluster, withOutput } from "../common.ts";
 import { formatTable, note } from "../output.ts";
-import { type AccessOptions, report } from "./command.ts";
+import { type AccessOptions, print } from "./command.ts";
 
 export function registerWhoAmI(program: Command): void {
   withCluster(withOutput(program.command("whoami").description("show your principal and groups")))
@@ -20,10 +20,6 @@ async function whoAmI(options: AccessOptions): Promise<void> {
     [principal, subject ?? "-", isSuperUser ? "yes" : "no", first],
     ...others.map((group) => ["", "", "", group]),
   ];
-  await report(
-    options,
-    caller,
-    formatTable(["Principal", "Subject", "Super user", "Groups"], rows),
-  );
+  await print(options, caller, formatTable(["Principal", "Subject", "Super user", "Groups"], rows));
   if (subject !== null && !groupsEnabled) note(GROUPS_DISABLED);
 }

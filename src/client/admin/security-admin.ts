@@ -24,6 +24,8 @@ import type { ScramMechanism, UserDescription } from "../../core/security/scram-
 import { checkObject, invalidArgument } from "../arguments.ts";
 import type {
   AclMessage,
+  CheckAccessRequest,
+  CheckAccessResponse,
   ClientQuotaMessage,
   ExplainAclResponse,
   ItemResultMessage,
@@ -125,6 +127,30 @@ export interface QuotaFilter extends QuotaEntity {
   /** Leaves out entities that have a field which the filter lacks. Default false. */
   readonly strict?: boolean | undefined;
 }
+
+/** What a change of one ACL, user, quota or limit did. */
+export interface AccessChange {
+  /** False if the cluster was already as requested. */
+  readonly changed: boolean;
+  /** Why the item does not have the effect that it seems to have, such as a Deny for a super user. */
+  readonly warnings: readonly string[];
+}
+
+/** What `checkAccess` checks. */
+export interface AccessPlan {
+  readonly acls?: readonly NewAcl[] | undefined;
+  /** The users that would get a password. */
+  readonly users?: readonly string[] | undefined;
+  readonly quotas?: readonly QuotaAlteration[] | undefined;
+}
+
+/** For each item of the plan, in its order: why the broker would refuse it, or its warnings. */
+export type AccessFindings = Readonly<
+  Record<
+    keyof AccessPlan,
+    readonly { readonly refusal: string | null; readonly warnings: readonly string[] }[]
+  >
+>;
 
 /** Refuses unknown keys, because ignoring a misspelled one would widen an ACL or a deletion. */
 export function exactObject<Value>(fields: Fields<Value>): Shape<Value> {
@@ -239,6 +265,35 @@ export function quotaFilter(
   return { filter: entityMessage(parsed), strict: parsed.strict ?? false };
 }
 
+export function accessPlan(value: unknown, field: string): CheckAccessRequest {
+  const plan = exactObject<Partial<CheckAccessRequest>>({
+    acls: optional(newAcls),
+    users: optional(arrayOf(string)),
+    quotas: optional(quotaChanges),
+  })(value, field);
+  return { acls: plan.acls ?? [], users: plan.users ?? [], quotas: plan.quotas ?? [] };
+}
+
+const UNCHECKED = "the broker runs an older release, which does not check that this has an effect";
+
+/** Without a response, the broker lacks the call. */
+export function accessFindings(
+  request: CheckAccessRequest,
+  response: CheckAccessResponse | undefined,
+): AccessFindings {
+  const of = (list: keyof AccessPlan): AccessFindings["acls"] =>
+    response?.[list].map(({ error, warnings }) => ({
+      refusal: error?.message ?? null,
+      warnings,
+    })) ?? request[list].map(() => ({ refusal: null, warnings: [UNCHECKED] }));
+  return { acls: of("acls"), users: of("users"), quotas: of("quotas") };
+}
+
+export function accessChange(result: ItemResultMessage | null): AccessChange {
+  const { changed = null, warnings = [] } = result ?? {};
+  return changed === null ? { changed: true, warnings: [UNCHECKED] } : { changed, warnings };
+}
+
 export function describedAcl(message: AclMessage): AclBinding {
   return bindingOf(message as AclBinding);
 }
@@ -282,7 +337,10 @@ export function describedQuota(message: ClientQuotaMessage): ClientQuota {
 }
 
 /** Throws the first item's error. If there are several items, it names the item's position. */
-export function throwFirstResult(results: readonly ItemResultMessage[], field: string): void {
+export function throwFirstResult(
+  results: readonly Pick<ItemResultMessage, "error">[],
+  field: string,
+): void {
   for (const [index, { error }] of results.entries()) {
     throwIf(error, results.length > 1 ? `${field}[${index}]: ` : "");
   }

@@ -11,6 +11,18 @@ export interface ItemOutcomes {
   readonly errors: readonly ItemOutcome[];
 }
 
+export interface ChangeOutcomes extends ItemOutcomes {
+  /** The positions of the items that changed nothing. Absent if there are none. */
+  readonly unchanged?: readonly number[];
+}
+
+export function changeOutcomes(
+  errors: readonly ItemOutcome[],
+  unchanged: readonly number[],
+): ChangeOutcomes {
+  return unchanged.length === 0 ? { errors } : { errors, unchanged };
+}
+
 /** The changes of one user, which succeed or fail together. */
 export interface UserChange {
   readonly name: string;

@@ -1,9 +1,8 @@
 /** The steps for users, ACLs, quotas and limits. */
 
-import { principalProblem, principalWarnings } from "../../core/model/principals.ts";
 import type { TopicLimit } from "../../core/model/topic-limits.ts";
 import { type AclBinding, aclKey, bindingOf, formatAcl } from "../../core/security/acl/binding.ts";
-import { quotaEntityKey, quotaWarnings } from "../../core/security/quota/entity.ts";
+import { quotaEntityKey } from "../../core/security/quota/entity.ts";
 import { changesOf, formatChanges, type Values } from "./changes.ts";
 import { about, type Current, type Plan, type Policy, type Resources, type User } from "./model.ts";
 
@@ -29,28 +28,11 @@ export function planAcls(plan: Plan, wanted: Resources, current: Current, policy
     wanted.acls.flatMap(({ acls }) => acls.map((acl) => [aclKey(acl), acl] as const)),
   );
   const existing = new Set(current.acls.map(aclKey));
-  for (const entry of wanted.acls) {
-    const { acls, principal } = entry;
-    if (acls.length === 0) continue;
-    plan.warnings.push(...principalWarnings(principal).map((text) => about(entry, text)));
-    const problem = principalProblem(principal);
-    // An export may hold such ACLs from Kafka's tools, and must still apply to its cluster.
-    const isStored = acls.every((acl) => existing.has(aclKey(acl)));
-    if (problem !== undefined)
-      plan[isStored ? "warnings" : "conflicts"].push(about(entry, problem));
-  }
   // In this order, no Allow is ever in force without the Deny that belongs to it.
   for (const item of startingWith("deny", [...listed.values()].map(bindingOf))) {
     const entry = owners.get(item.principal);
     if (entry === undefined || existing.has(aclKey(item))) continue;
     plan.steps.push({ action: "add-acl", entry, item, text: `add ACL: ${formatAcl(item)}` });
-    if (
-      item.resourceName.includes("*") &&
-      (item.resourceName !== "*" || item.patternType === "prefixed")
-    ) {
-      const message = `the * in "${item.resourceName}" is not a wildcard; for a prefix, leave it out and write patternType: prefixed`;
-      plan.warnings.push(about(entry, message, "rules"));
-    }
   }
   for (const acl of current.acls) {
     const item = bindingOf(acl);
@@ -98,7 +80,6 @@ export function planQuotas(plan: Plan, wanted: Resources, current: Current): voi
   );
   for (const entry of wanted.quotas) {
     const { entity, id, values } = entry;
-    plan.warnings.push(...quotaWarnings(entity, values).map((text) => about(entry, text)));
     const before = existing.get(quotaEntityKey(entity)) ?? {};
     const changes = changesOf<number>(before, values);
     if (changes === undefined) continue;

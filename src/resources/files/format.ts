@@ -98,10 +98,7 @@ const rule = fields({
 );
 
 const principal = fields({
-  principal: passing(name, (value) => {
-    if (!value.includes(":"))
-      refuse(`principal is "${value}"; expected User:${value} or Group:${value}`);
-  }).describe("User:NAME or Group:NAME."),
+  principal: name.describe("User:NAME or Group:NAME."),
   rules: list(rule).describe("All ACLs of the principal. Others are removed."),
 });
 

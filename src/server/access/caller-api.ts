@@ -29,6 +29,7 @@ import {
   NO_GROUPS,
   principalsOf,
 } from "../../core/security/identity.ts";
+import { type AccessFacts, AUDIT_MODE, type LoginFacts } from "../../core/security/ineffective.ts";
 import {
   type ClientQuota,
   findQuotas,
@@ -92,6 +93,8 @@ type Result<Name extends keyof Operations> = ReturnType<Operations[Name]>;
 
 const ACL_CHANGES: ReadonlySet<string> = new Set(["create-acls", "delete-acls"]);
 
+const NO_LOGINS: LoginFacts = { staticUsers: new Set(), takesTokens: false };
+
 function securityDisabled(): OttlaError {
   return new OttlaError("SECURITY_DISABLED", "the broker has no authorizer, so it has no ACLs");
 }
@@ -121,13 +124,21 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
   readonly #unguarded: ListenerApi;
   readonly #guard: CallerGuard | undefined;
   readonly #quotas: QuotaMeter | undefined;
+  readonly #logins: LoginFacts;
 
-  constructor(broker: ListenerApi, caller: Caller, guard?: CallerGuard, quotas?: QuotaMeter) {
+  constructor(
+    broker: ListenerApi,
+    caller: Caller,
+    guard?: CallerGuard,
+    quotas?: QuotaMeter,
+    logins = NO_LOGINS,
+  ) {
     super();
     this.#broker = guard?.operations ?? broker;
     this.#unguarded = broker;
     this.#guard = guard;
     this.#quotas = quotas;
+    this.#logins = logins;
     this.caller = caller;
   }
 
@@ -192,6 +203,22 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
     };
   }
 
+  /** The settings that decide whether a rule has an effect. It checks no right, so the listener must. */
+  accessFacts(): AccessFacts {
+    const options = this.#guard?.authorizer?.options;
+    return {
+      ...this.#logins,
+      superUsers: options?.superUsers ?? new Set(),
+      isAuditMode: options?.mode === "audit",
+      groupsEnabled: this.whoAmI().groupsEnabled,
+    };
+  }
+
+  /** Throws SECURITY_DISABLED if the broker has no authorizer. */
+  requireAuthorizer(): void {
+    if (this.#guard?.authorizer === undefined) throw securityDisabled();
+  }
+
   /**
    * Decides as `authorizer.mode=enforce` does. The caller's own principal has the caller's groups by
    * default. A question about another principal or group needs Describe on the cluster.
@@ -217,12 +244,14 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
       allowed: true,
       reason: "no-authorizer",
     };
-    return { ...decision, rule: ruleOf(decision), groups };
+    const isOnlyLogged = !decision.allowed && authorizer?.options.mode === "audit";
+    const rule = isOnlyLogged ? `${ruleOf(decision)}; ${AUDIT_MODE}` : ruleOf(decision);
+    return { ...decision, rule, groups };
   }
 
   describeAcls(filter: AclFilter): readonly StoredAcl[] {
     this.require("DescribeAcls", "describe", "cluster");
-    if (this.#guard?.authorizer === undefined) throw securityDisabled();
+    this.requireAuthorizer();
     return findAcls(this.image().acls, filter);
   }
 

@@ -6,7 +6,8 @@ import type {
   PartitionChangeRecord,
 } from "../../core/metadata/records.ts";
 import { NONE } from "../../core/model/ids.ts";
-import { quotaEntityKey, quotaWarnings } from "../../core/security/quota/entity.ts";
+import { storedQuotaWarnings } from "../../core/security/ineffective.ts";
+import { quotaEntityKey } from "../../core/security/quota/entity.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Ports } from "../../ports/ports.ts";
 
@@ -50,7 +51,8 @@ function warnIfUnenforced(
   { logger }: Pick<Ports, "logger">,
   { entity, key, value }: ClientQuotaRecord,
 ): void {
-  for (const reason of quotaWarnings(entity, { [key]: value }))
+  if (value === null) return;
+  for (const reason of storedQuotaWarnings(entity, [key]))
     logger.warn("a quota has no effect", { entity: quotaEntityKey(entity), reason });
 }
 

@@ -21,8 +21,6 @@ test.each([
   [{ user: [""], topic: ["t"], producer: true }, /--user is empty/],
   [{ user, topic: ["t"] }, /--operation/],
   [{ user, topic: ["t"], consumer: true }, /--group/],
-  [{ user, group: ["g"], operation: ["write"] }, /no operation write/],
-  [{ user, topic: ["shop.*"], operation: ["read"], deny: true }, /cannot match/],
 ] as const)("selection %# is refused", (selection, message) => {
   expect(() => bindingsOf(selection)).toThrow(message);
 });

@@ -95,12 +95,6 @@ it("adds Denies first and removes them last", () => {
   ]);
 });
 
-it("warns about a quota and a wildcard that have no effect", () => {
-  const wanted = read(`quotas: [{ user: a, request_percentage: 5 }]
-acls: [{ principal: User:a, rules: [{ operation: read, resourceType: topic, resourceName: a.* }] }]`);
-  expect(planOf(wanted, clusterWith(1)).warnings.join()).toMatch(/not a wildcard.*not enforced/);
-});
-
 it("loosens a limit before the topics, and tightens it before it lets a team in", () => {
   const wanted = read(`limits: [{ prefix: b, maxPartitions: 9, minReplicationFactor: 3 }]
 topics: [{ name: b }]
@@ -128,34 +122,4 @@ it.each(["topics", "users", "subjects"])("deletes %s only with an entry and the 
   const { steps } = planOf(read(`${list}: [{ name: a, absent: true }]`), current);
   expect(unconfirmed(steps, ["shorten", "more-partitions"]).join()).toContain("--allow-delete");
   expect(unconfirmed(steps, ["delete"])).toEqual([]);
-});
-
-const denying = (principal: string) =>
-  `acls: [{ principal: "${principal}", rules: [{ operation: all, resourceType: cluster, permission: deny }] }]`;
-
-it("refuses a principal that no client can have, unless its ACLs are stored already", () => {
-  const wanted = read(denying("group:guests"));
-  const named = [expect.stringMatching(/^f:1: .*group:guests matches no client/)];
-  expect(planOf(wanted, clusterWith(1)).conflicts).toEqual(named);
-  expect(planOf(wanted, { ...clusterWith(1), acls: wanted.acls[0]!.acls })).toMatchObject({
-    steps: [],
-    conflicts: [],
-    warnings: named,
-  });
-});
-
-it.each([
-  [denying("Group: guests"), 1],
-  [denying("Group:guest*"), 1],
-  [denying("Group:*"), 0],
-  [denying("User:CN=a b"), 0],
-  ["quotas: [{ user: User:a, producer_byte_rate: 1 }]", 1],
-  ["quotas: [{ user: Group:a, producer_byte_rate: 1 }]", 1],
-  ['quotas: [{ clientId: "*", producer_byte_rate: 1 }]', 1],
-  ["quotas: [{ user: <default>, producer_byte_rate: 1 }]", 0],
-  ["quotas: [{ user: User:a }]", 0],
-])("%s gets %i warnings about its name", (text, count) => {
-  expect(planOf(read(text), clusterWith(1)).warnings).toEqual(
-    Array(count).fill(expect.stringContaining("exact name")),
-  );
 });

@@ -1,28 +1,41 @@
 /** The Admin service's methods for ACLs, users and client quotas. */
 
-import type { ItemOutcome } from "../../../core/metadata/security-commands.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
+import { checkBinding } from "../../../core/metadata/decide/security/acls.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import {
   ACL_OPERATIONS,
   ACL_PERMISSIONS,
   type AclBinding,
   type AclFilter,
+  type AclOperation,
+  aclKey,
   PATTERN_TYPES,
   RESOURCE_TYPES,
   type StoredAcl,
 } from "../../../core/security/acl/binding.ts";
+import { questionMistake } from "../../../core/security/ineffective.ts";
 import { SECURITY_LIMITS } from "../../../core/security/limits.ts";
 import { QUOTA_ENTITY_FIELDS, type QuotaEntity } from "../../../core/security/quota/entity.ts";
+import {
+  aclVerdict,
+  deletionVerdict,
+  quotaVerdict,
+  userVerdict,
+  type Verdict,
+} from "../../../core/security/verdicts.ts";
 import type { In, Out } from "../../../gen/ottla.codecs.js";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
 import { credentialsOfPassword } from "../../../server/operations/admin/scram-credentials.ts";
 import { checkCount } from "../calls/checks.ts";
 import type { AdminCall } from "../calls/method.ts";
 import { errorMessage, invalid } from "../calls/status.ts";
+import { accepted, resultsOf } from "./access-results.ts";
 
 export const SECURITY_HANDLERS = {
   CreateAcls: createAcls,
   DescribeAcls: describeAcls,
   DeleteAcls: deleteAcls,
+  CheckAccess: checkAccess,
   ExplainAcl: explainAcl,
   WhoAmI: whoAmI,
   SetUserPassword: setUserPassword,
@@ -39,7 +52,66 @@ async function createAcls(
   const isManual = !confirmsMetadata;
   const acls = items("acls", request.acls).map((acl) => ({ isManual, ...bindingOf(acl) }));
   const origin = request.origin || undefined;
-  return resultsOf(await broker.controller("create-acls", { acls, origin }, timeoutMs));
+  requireRight(broker, "CreateAcls", "alter");
+  // A mirror copies whatever its source stores.
+  const isCopy = origin !== undefined || broker.isMirror;
+  const verdicts = isCopy ? [] : accepted("acls", aclVerdicts(broker, acls));
+  const reply = await broker.controller("create-acls", { acls, origin }, timeoutMs);
+  return { results: resultsOf(reply, verdicts) };
+}
+
+async function checkAccess(
+  request: In.CheckAccessRequest,
+  { broker }: AdminCall,
+): Promise<Out.CheckAccessResponse> {
+  const acls = items("acls", request.acls).map(bindingOf);
+  const users = items("users", request.users);
+  const quotas = items("quotas", request.quotas);
+  // The answers reveal what is stored, so they need the rights that list it.
+  if (quotas.length > 0) broker.require("CheckAccess", "describe-configs", "cluster");
+  if (quotas.length === 0 || acls.length + users.length > 0)
+    broker.require("CheckAccess", "describe", "cluster");
+  const [image, facts] = [broker.image(), broker.accessFacts()];
+  const resultOf = ({ refusal, warnings }: Verdict): Out.ItemResult => ({
+    error: errorMessage(refusal && { code: "INVALID_REQUEST", ...refusal }),
+    warnings,
+  });
+  return {
+    acls: acls.length === 0 ? [] : aclVerdicts(broker, acls).map(resultOf),
+    users: users.map((name) => resultOf(userVerdict(name, image, facts))),
+    quotas: quotaVerdicts(broker, quotas).map(resultOf),
+  };
+}
+
+function aclVerdicts(broker: CallerApi, acls: readonly AclBinding[]): Verdict[] {
+  broker.requireAuthorizer();
+  const [image, facts] = [broker.image(), broker.accessFacts()];
+  return acls.map((acl) => {
+    const verdict = aclVerdict(acl, image, facts);
+    try {
+      if (verdict.refusal === undefined && !image.acls.has(aclKey(acl))) checkBinding(acl);
+      return verdict;
+    } catch (thrown) {
+      const { field = "acls", message } = toOttlaError(thrown);
+      return { refusal: { field, message }, warnings: [] };
+    }
+  });
+}
+
+function quotaVerdicts(broker: CallerApi, changes: readonly In.QuotaChange[]): Verdict[] {
+  const [image, facts] = [broker.image(), broker.accessFacts()];
+  return changes.map(({ entity, set }) => {
+    const keys = set.map(({ key }) => key);
+    return quotaVerdict(entityOf(entity), keys, image, facts);
+  });
+}
+
+/**
+ * Refuses a caller before a verdict reveals the brokers' settings, and before a password is hashed. The
+ * request's own rule audits the denial that `authorizer.mode=audit` lets pass.
+ */
+function requireRight(broker: CallerApi, request: string, operation: AclOperation): void {
+  if (!broker.allows(operation, "cluster")) broker.require(request, operation, "cluster");
 }
 
 async function describeAcls(
@@ -76,14 +148,18 @@ async function explainAcl(
   const { length } = JSON.stringify(given);
   const most = SECURITY_LIMITS.groupsCharacters;
   if (length > most) throw invalid("groups", `${length} characters long`, `the limit is ${most}`);
-  return broker.explainAcl({
+  const question = {
     principal,
-    groups: given.length > 0 || request.withoutGroups ? given : undefined,
     host,
     operation: oneOf("operation", request.operation, ACL_OPERATIONS),
     resourceType: oneOf("resource_type", request.resourceType, RESOURCE_TYPES),
     resourceName,
-  });
+  };
+  const groups = given.length > 0 || request.withoutGroups ? given : undefined;
+  const explanation = broker.explainAcl({ ...question, groups });
+  const found = questionMistake(question);
+  if (found) throw new OttlaError("INVALID_REQUEST", found.message, { field: found.field });
+  return explanation;
 }
 
 async function whoAmI(_request: object, { broker }: AdminCall): Promise<Out.WhoAmIResponse> {
@@ -94,9 +170,8 @@ async function setUserPassword(
   { create, name, password }: In.SetUserPasswordRequest,
   { broker, ports, timeoutMs }: AdminCall,
 ): Promise<Out.SetUserPasswordResponse> {
-  // Hashing is expensive, so a caller without the right is refused before it.
-  if (!broker.allows("alter", "cluster"))
-    broker.require("AlterUserScramCredentials", "alter", "cluster");
+  requireRight(broker, "AlterUserScramCredentials", "alter");
+  const verdicts = accepted("name", [userVerdict(name, broker.image(), broker.accessFacts())]);
   const most = SECURITY_LIMITS.passwordCharacters;
   if (password === "" || password.length > most || password.includes("\u0000")) {
     const message = `password must have 1 to ${most} characters, and no NUL`;
@@ -104,11 +179,14 @@ async function setUserPassword(
   }
   const credentials = await credentialsOfPassword(ports, password);
   const user = { name, credentials, mode: create ? "create" : "alter" } as const;
-  const {
-    errors: [error],
-  } = await broker.controller("alter-user-scram-credentials", { users: [user] }, timeoutMs);
+  const reply = await broker.controller(
+    "alter-user-scram-credentials",
+    { users: [user] },
+    timeoutMs,
+  );
+  const [error] = reply.errors;
   if (error) throw new OttlaError(error.code, error.message);
-  return {};
+  return { result: resultsOf(reply, verdicts)[0] };
 }
 
 async function deleteUsers(
@@ -120,7 +198,12 @@ async function deleteUsers(
     credentials: [],
     mode: "delete" as const,
   }));
-  return resultsOf(await broker.controller("alter-user-scram-credentials", { users }, timeoutMs));
+  requireRight(broker, "AlterUserScramCredentials", "alter");
+  const [image, facts] = [broker.image(), broker.accessFacts()];
+  const verdicts = users.map(({ name }) => deletionVerdict(name, image, facts));
+  accepted("names", verdicts);
+  const reply = await broker.controller("alter-user-scram-credentials", { users }, timeoutMs);
+  return { results: resultsOf(reply, verdicts) };
 }
 
 async function listUsers(_request: object, { broker }: AdminCall): Promise<Out.ListUsersResponse> {
@@ -143,9 +226,14 @@ async function alterClientQuotas(
     ],
   }));
   const { validateOnly } = request;
-  return resultsOf(
-    await broker.controller("alter-client-quotas", { entries, validateOnly }, timeoutMs),
+  requireRight(broker, "AlterClientQuotas", "alter-configs");
+  const verdicts = accepted("changes", quotaVerdicts(broker, request.changes));
+  const reply = await broker.controller(
+    "alter-client-quotas",
+    { entries, validateOnly },
+    timeoutMs,
   );
+  return { results: resultsOf(reply, verdicts) };
 }
 
 async function describeClientQuotas(
@@ -166,12 +254,6 @@ async function describeClientQuotas(
 
 function items<Item>(field: string, list: readonly Item[]): readonly Item[] {
   return checkCount(field, list, SECURITY_LIMITS.itemsPerRequestCount);
-}
-
-function resultsOf({ errors }: { readonly errors: readonly ItemOutcome[] }): {
-  results: Out.ItemResult[];
-} {
-  return { results: errors.map((error) => ({ error: errorMessage(error) })) };
 }
 
 function oneOf<Choice extends string>(

@@ -12,7 +12,8 @@ import type { In, Out } from "../../../gen/ottla.codecs.js";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import { checkCount } from "../calls/checks.ts";
 import type { AdminCall } from "../calls/method.ts";
-import { errorMessage, invalid } from "../calls/status.ts";
+import { invalid } from "../calls/status.ts";
+import { resultsOf } from "./access-results.ts";
 
 export const TOPIC_LIMIT_HANDLERS = {
   AlterTopicLimits: alterLimits,
@@ -30,7 +31,7 @@ async function alterLimits(
   }
   const limits = checkCount("changes", changes, TOPIC_LIMITS_COUNT).map(alterationOf);
   const reply = await broker.controller("alter-topic-limits", { limits, validateOnly }, timeoutMs);
-  return { results: reply.errors.map((error) => ({ error: errorMessage(error) })) };
+  return { results: resultsOf(reply) };
 }
 
 async function describeLimits(

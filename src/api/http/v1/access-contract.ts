@@ -50,6 +50,12 @@ export const Acl = z.strictObject({
 export type Acl = z.infer<typeof Acl>;
 
 export const AclList = z.strictObject({ acls: z.array(Acl).max(ACLS_PER_REQUEST_COUNT) });
+export type AclList = z.infer<typeof AclList>;
+
+export const Changed = z.object({
+  changed: z.boolean().describe("False if the cluster was already as requested"),
+});
+export type Changed = z.infer<typeof Changed>;
 
 export const AclsQuery = SearchQuery.extend({
   principal: principal.optional(),
@@ -76,7 +82,15 @@ export const AclQuestion = z.strictObject({
 
 export const AclExplanation = z.object({
   allowed: z.boolean(),
-  reason: z.enum(["acl", "super-user", "no-acl", "no-match", "protected", "no-authorizer"]),
+  reason: z.enum([
+    "acl",
+    "super-user",
+    "no-acl",
+    "no-match",
+    "protected",
+    "dead-letters",
+    "no-authorizer",
+  ]),
   rule: z.string().describe("The deciding ACL, or the reason why none decided"),
   acl: Acl.nullable(),
   groups: z.array(z.string()).optional().describe("The groups that the decision counted, if any"),

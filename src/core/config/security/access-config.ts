@@ -1,9 +1,11 @@
 /** The broker-wide settings of ACLs, the first administrator, audit and quotas. */
 
 import { ANONYMOUS, GROUPS_CLAIM_KEY } from "../../model/principals.ts";
+import type { LoginFacts } from "../../security/ineffective.ts";
 import { refuse, refuseJoinedSecret } from "../refuse.ts";
 import { configBoolean, configNumber, resolveConfig } from "../values.ts";
 import type { SecuritySources } from "./listener-values.ts";
+import { loginSettingsOf } from "./login-config.ts";
 
 type Sources = Pick<SecuritySources, "properties">;
 
@@ -75,6 +77,15 @@ export function adminPasswordFileOf(config: Sources): string | undefined {
   const file = textOf(config, key);
   refuseJoinedSecret(key, file ?? "");
   return file;
+}
+
+export function loginFactsOf(config: SecuritySources): LoginFacts {
+  const logins = config.listeners.map((listener) => loginSettingsOf(config, listener));
+  return {
+    fileUser: adminPasswordFileOf(config) === undefined ? undefined : ADMIN_USER,
+    staticUsers: new Set(logins.flatMap((login) => [...(login?.staticUsers?.keys() ?? [])])),
+    takesTokens: logins.some((login) => login?.oauth !== undefined),
+  };
 }
 
 export interface AuditSettings {

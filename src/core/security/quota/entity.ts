@@ -31,20 +31,11 @@ export function isEnforced(key: string): boolean {
   return !Object.hasOwn(UNENFORCED, key);
 }
 
-const LITERAL_NAMES =
-  "a quota matches the exact name of one user or client, so User:, Group: and * have no meaning in it; give the plain name, or set the default quota";
-
-/** Why the quotas that `values` sets may have no effect. No sentence contains the user's text. */
-export function quotaWarnings(
-  { clientId, user }: QuotaEntity,
-  values: { readonly [key: string]: number | null | undefined },
-): string[] {
-  const warnings = Object.entries(UNENFORCED)
-    .filter(([key]) => typeof values[key] === "number")
+/** One sentence for each of the keys that is not enforced. */
+export function unenforcedWarnings(keys: readonly string[]): string[] {
+  return Object.entries(UNENFORCED)
+    .filter(([key]) => keys.includes(key))
     .map(([key, other]) => `${key} is stored but not enforced; use ${other} instead`);
-  const isLikeAcl = /^(?:user|group):|\*/i.test(user ?? "") || clientId?.includes("*");
-  const setsAny = Object.values(values).some((value) => typeof value === "number");
-  return isLikeAcl && setsAny ? [...warnings, LITERAL_NAMES] : warnings;
 }
 
 export interface ClientQuota {

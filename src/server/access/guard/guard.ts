@@ -5,12 +5,14 @@ import {
   auditSettingsOf,
   authorizerSettingsOf,
   hasGroupsClaim,
+  loginFactsOf,
   type QuotaSettings,
   quotaSettingsOf,
 } from "../../../core/config/security/access-config.ts";
 import type { OwnerAccess } from "../../../core/schedule/owners.ts";
 import type { Owner } from "../../../core/schedule/records.ts";
 import { NO_GROUPS } from "../../../core/security/identity.ts";
+import type { LoginFacts } from "../../../core/security/ineffective.ts";
 import type { LogFields } from "../../../ports/logger.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Caller } from "../../operations/caller.ts";
@@ -34,6 +36,7 @@ export interface GuardOptions {
   readonly noteObstacle?: NoteObstacle | undefined;
   /** Default: quotas are not enforced. */
   readonly quotas?: QuotaSettings | undefined;
+  readonly logins?: LoginFacts | undefined;
   readonly autoCreatesTopics: boolean;
 }
 
@@ -48,6 +51,7 @@ export function guardSettingsOf(config: BrokerConfig): Omit<GuardOptions, "broke
     audits: auditSettingsOf(config) !== undefined,
     auditsReads: auditSettingsOf(config)?.reads,
     quotas: quotaSettingsOf(config),
+    logins: loginFactsOf(config),
     autoCreatesTopics: config.autoCreateTopicsEnable,
   };
 }
@@ -102,15 +106,15 @@ export class Guard {
   }
 
   as(caller: Caller, audit = this.audit): CallerApi {
-    const { audits, autoCreatesTopics, broker, noteObstacle } = this.#options;
+    const { audits, autoCreatesTopics, broker, logins, noteObstacle } = this.#options;
     const authorizer = this.#authorizer;
     if (authorizer === undefined && !audits)
-      return new CallerApi(broker, caller, undefined, this.#quotas);
+      return new CallerApi(broker, caller, undefined, this.#quotas, logins);
     const rights = new Rights(caller, audit, authorizer);
     const operations = guarded({ broker, caller, rights, audit, autoCreatesTopics, noteObstacle });
     const unaudited = () => this.as(caller, NO_AUDIT);
     const guard = { operations, rights, audit, authorizer, unaudited };
-    return new CallerApi(broker, caller, guard, this.#quotas);
+    return new CallerApi(broker, caller, guard, this.#quotas, logins);
   }
 
   onMetadata(): void {

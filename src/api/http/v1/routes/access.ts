@@ -1,10 +1,9 @@
 /** The routes that administer users, ACLs, quotas and topic limits. */
 import type { z } from "zod";
-import type { Admin } from "../../../../client/index.ts";
+import type { AccessChange, Admin } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { ACL_OPERATIONS } from "../../../../core/security/acl/binding.ts";
-import { quotaWarnings } from "../../../../core/security/quota/entity.ts";
-import { ruleOf } from "../../../services/inspect/acl-rule.ts";
+import { changeLimit } from "../../../services/inspect/limit-change.ts";
 import { bodyText, JSON_TYPE, parseBody, validated } from "../../json-body.ts";
 import {
   Acl,
@@ -13,6 +12,7 @@ import {
   AclPage,
   AclQuestion,
   AclsQuery,
+  Changed,
   LimitChange,
   LimitPage,
   NewPassword,
@@ -28,12 +28,28 @@ import { IdQuery } from "../contract.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
 
+/** Clients and proxies limit the size of the headers. */
+const WARNINGS_COUNT = 5;
+
 /** All calls go to this broker, so that a list shows the change before it. */
 function withAdmin<Result>(
   { exchange, gateway }: Pick<Call, "exchange" | "gateway">,
   use: (admin: Admin) => Promise<Result>,
 ): Promise<Result> {
   return gateway.withLocalAdmin(exchange.caller, use);
+}
+
+/** Makes a change, and passes on the broker's warnings. */
+async function change(
+  call: Pick<Call, "exchange" | "gateway">,
+  make: (admin: Admin) => Promise<AccessChange | readonly AccessChange[]>,
+): Promise<Changed> {
+  const changes = [await withAdmin(call, make)].flat();
+  const warnings = [...new Set(changes.flatMap((each) => each.warnings))];
+  for (const warning of warnings.slice(0, WARNINGS_COUNT)) call.exchange.warn(warning);
+  if (warnings.length > WARNINGS_COUNT)
+    call.exchange.warn(`the change has ${warnings.length - WARNINGS_COUNT} more warnings`);
+  return { changed: changes.some(({ changed }) => changed) };
 }
 
 /** The usual errors quote the body, which here has a password. */
@@ -77,7 +93,7 @@ export const ACCESS_ROUTES: readonly Route[] = [
     accepts: { [JSON_TYPE]: NewUser },
     handle: async (call) => {
       const { name, password } = await secretBody(call, NewUser);
-      await withAdmin(call, (admin) => admin.createUser(name, password));
+      await change(call, (admin) => admin.createUser(name, password));
     },
   }),
   route({
@@ -91,7 +107,7 @@ export const ACCESS_ROUTES: readonly Route[] = [
     handle: async (call) => {
       const { password } = await secretBody(call, NewPassword);
       const name = call.query.id ?? call.params.user;
-      await withAdmin(call, (admin) => admin.alterUser(name, password));
+      await change(call, (admin) => admin.alterUser(name, password));
     },
   }),
   route({
@@ -102,7 +118,7 @@ export const ACCESS_ROUTES: readonly Route[] = [
     summary: "Delete a user; the user's ACLs stay",
     query: IdQuery,
     handle: async (call) => {
-      await withAdmin(call, (admin) => admin.deleteUsers([call.query.id ?? call.params.user]));
+      await change(call, (admin) => admin.deleteUsers([call.query.id ?? call.params.user]));
     },
   }),
   route({
@@ -128,11 +144,10 @@ export const ACCESS_ROUTES: readonly Route[] = [
     path: "/acls",
     api: "admin",
     name: "createAcls",
-    summary: "Add ACLs",
+    summary: "Add ACLs. If one can never match, none is added",
     body: AclList,
-    handle: async (call) => {
-      await withAdmin(call, (admin) => admin.createAcls(call.body.acls));
-    },
+    response: Changed,
+    handle: (call) => change(call, (admin) => admin.createAcls(call.body.acls)),
   }),
   route({
     method: "DELETE",
@@ -159,10 +174,7 @@ export const ACCESS_ROUTES: readonly Route[] = [
         ?.split(";")
         .map((name) => name.trim())
         .filter(Boolean);
-      const explanation = await withAdmin(call, (admin) =>
-        admin.explainAcl({ ...call.query, groups }),
-      );
-      return { ...explanation, rule: ruleOf(explanation) };
+      return await withAdmin(call, (admin) => admin.explainAcl({ ...call.query, groups }));
     },
   }),
   route({
@@ -203,11 +215,8 @@ export const ACCESS_ROUTES: readonly Route[] = [
     name: "changeQuotas",
     summary: "Set or remove the quotas of an entity",
     body: QuotaChange,
-    handle: async (call) => {
-      await withAdmin(call, (admin) => admin.alterClientQuotas([call.body]));
-      for (const warning of quotaWarnings(call.body.entity, call.body.values))
-        call.exchange.warn(warning);
-    },
+    response: Changed,
+    handle: (call) => change(call, (admin) => admin.alterClientQuotas([call.body])),
   }),
   route({
     method: "GET",
@@ -231,8 +240,7 @@ export const ACCESS_ROUTES: readonly Route[] = [
     name: "changeLimit",
     summary: "Set or remove the rules of a topic prefix",
     body: LimitChange,
-    handle: async (call) => {
-      await withAdmin(call, (admin) => admin.alterTopicLimits([call.body]));
-    },
+    response: Changed,
+    handle: (call) => change(call, (admin) => changeLimit(admin, call.body)),
   }),
 ];

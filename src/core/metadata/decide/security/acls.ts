@@ -16,7 +16,7 @@ import { isHostPattern } from "../../../security/acl/host.ts";
 import { checkName, SECURITY_LIMITS } from "../../../security/limits.ts";
 import type { MetadataImage } from "../../image.ts";
 import type { MetadataRecord } from "../../records.ts";
-import type { ItemOutcome, ItemOutcomes } from "../../security-commands.ts";
+import { type ChangeOutcomes, changeOutcomes, type ItemOutcome } from "../../security-commands.ts";
 import * as is from "../../shapes.ts";
 import { type Decision, itemErrorOf } from "../decision.ts";
 
@@ -42,11 +42,12 @@ export const CREATE_ACLS = is.object({
 export function decideCreateAcls(
   image: MetadataImage,
   request: is.Of<typeof CREATE_ACLS>,
-): Decision<ItemOutcomes> {
+): Decision<ChangeOutcomes> {
   const created = new Map<string, AclBinding>();
   const hasMarks = image.metadataVersion >= MANUAL_DENIES_METADATA_VERSION;
   let aclsCount = image.acls.size;
-  const errors = request.acls.map((acl) =>
+  const unchanged: number[] = [];
+  const errors = request.acls.map((acl, at) =>
     itemErrorOf(() => {
       checkBinding(acl);
       const key = aclKey(acl);
@@ -54,7 +55,7 @@ export function decideCreateAcls(
       const isManual = (hasMarks && acl.permission === "deny" && acl.isManual) || undefined;
       const isSame =
         old !== undefined && old.origin === request.origin && old.isManual === isManual;
-      if (isSame || created.has(key)) return;
+      if (isSame || created.has(key)) return void unchanged.push(at);
       if (old === undefined && aclsCount++ >= SECURITY_LIMITS.aclsCount) {
         const message = `the cluster has ${SECURITY_LIMITS.aclsCount} ACLs, which is the limit; use prefixed ACLs`;
         throw new OttlaError("POLICY_VIOLATION", message);
@@ -65,7 +66,7 @@ export function decideCreateAcls(
   const records = inOrder([...created.values()], "deny").map(
     (acl): MetadataRecord => ({ type: "acl", ...acl }),
   );
-  return { records, reply: { errors } };
+  return { records, reply: changeOutcomes(errors, unchanged) };
 }
 
 export const DELETE_ACLS = is.object({

@@ -11,7 +11,7 @@ import {
 } from "../../../security/quota/entity.ts";
 import type { MetadataImage } from "../../image.ts";
 import type { ClientQuotaRecord } from "../../records.ts";
-import type { ItemOutcomes, QuotaChange } from "../../security-commands.ts";
+import { type ChangeOutcomes, changeOutcomes, type QuotaChange } from "../../security-commands.ts";
 import * as is from "../../shapes.ts";
 import { type Decision, itemErrorOf } from "../decision.ts";
 
@@ -36,11 +36,12 @@ export const ALTER_CLIENT_QUOTAS = is.object({
 export function decideAlterClientQuotas(
   image: MetadataImage,
   request: is.Of<typeof ALTER_CLIENT_QUOTAS>,
-): Decision<ItemOutcomes> {
+): Decision<ChangeOutcomes> {
   const records: ClientQuotaRecord[] = [];
   const seen = new Set<string>();
   let entitiesCount = image.clientQuotas.size;
-  const errors = request.entries.map((change) =>
+  const unchanged: number[] = [];
+  const errors = request.entries.map((change, at) =>
     itemErrorOf(() => {
       checkEntity(change.entity);
       const id = quotaEntityKey(change.entity);
@@ -57,10 +58,11 @@ export function decideAlterClientQuotas(
         }
         entitiesCount++;
       }
+      if (changed.length === 0) unchanged.push(at);
       records.push(...changed);
     }),
   );
-  return { records: request.validateOnly ? [] : records, reply: { errors } };
+  return { records: request.validateOnly ? [] : records, reply: changeOutcomes(errors, unchanged) };
 }
 
 function checkEntity(entity: QuotaEntity): void {

@@ -17,7 +17,7 @@ import { SECURITY_LIMITS } from "../../../security/limits.ts";
 import type { MetadataImage } from "../../image.ts";
 import { describeTopicLimits } from "../../limit-usage.ts";
 import type { TopicLimitRecord } from "../../records.ts";
-import type { ItemOutcomes } from "../../security-commands.ts";
+import { type ChangeOutcomes, changeOutcomes } from "../../security-commands.ts";
 import * as is from "../../shapes.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
 
@@ -39,11 +39,12 @@ export const ALTER_TOPIC_LIMITS = is.object({
 export function decideAlterTopicLimits(
   image: MetadataImage,
   { limits, validateOnly }: is.Of<typeof ALTER_TOPIC_LIMITS>,
-): Decision<ItemOutcomes> {
+): Decision<ChangeOutcomes> {
   const records: TopicLimitRecord[] = [];
   const seen = new Set<string>();
   let limitsCount = image.topicLimits.size;
-  const errors = limits.map((change) =>
+  const unchanged: number[] = [];
+  const errors = limits.map((change, at) =>
     itemErrorOf(() => {
       requireMetadataVersion(image.metadataVersion, TOPIC_LIMITS_METADATA_VERSION, "a topic limit");
       checkTopicLimit(change);
@@ -54,7 +55,8 @@ export function decideAlterTopicLimits(
       seen.add(change.prefix);
       const old = image.topicLimits.get(change.prefix);
       const limit = altered(old, change);
-      if (TOPIC_LIMIT_RULES.every((rule) => limit[rule] === old?.[rule])) return;
+      if (TOPIC_LIMIT_RULES.every((rule) => limit[rule] === old?.[rule]))
+        return void unchanged.push(at);
       if (old === undefined && ++limitsCount > TOPIC_LIMITS_COUNT) {
         const message = `a cluster stores at most ${TOPIC_LIMITS_COUNT} topic limits; remove one first`;
         throw new OttlaError("POLICY_VIOLATION", message);
@@ -62,7 +64,7 @@ export function decideAlterTopicLimits(
       records.push({ type: "topic-limit", ...limit });
     }),
   );
-  return { records: validateOnly ? [] : records, reply: { errors } };
+  return { records: validateOnly ? [] : records, reply: changeOutcomes(errors, unchanged) };
 }
 
 function altered(old: TopicLimit | undefined, change: TopicLimitAlteration): TopicLimit {

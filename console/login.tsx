@@ -59,6 +59,8 @@ function SecretForm(props: { methods: readonly string[]; isOnlyWay: boolean }): 
       const isWrong = !isToken && thrown instanceof RequestError && thrown.status === 401;
       setError(isWrong ? "The user name or the password is wrong." : (thrown as Error).message);
       setBusy(false);
+      // The button lost the focus while it was disabled.
+      document.querySelector<HTMLElement>("input[type=password]")?.focus();
     }
   }
   return (

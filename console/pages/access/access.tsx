@@ -1,7 +1,7 @@
 /** Users, ACLs, quotas and topic limits. */
 
 import type { FunctionComponent, VNode } from "preact";
-import { type Operation, useRights } from "../../lib/rights.ts";
+import { needs, type Operation, useRights } from "../../lib/rights.ts";
 import { href, hrefWith, segments } from "../../lib/router.ts";
 import { session } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
@@ -49,7 +49,7 @@ const TABS: readonly [Tab, ...Tab[]] = [
 export function AccessPage(): VNode {
   const { View, action, change, label, read } =
     TABS.find(({ path }) => path === segments()[1]) ?? TABS[0];
-  const { may } = useRights("cluster");
+  const { isKnown, may } = useRights("cluster");
   return (
     <Page
       title="Access"
@@ -57,8 +57,14 @@ export function AccessPage(): VNode {
       actions={
         action &&
         change &&
-        may(change) && (
-          <Button kind="primary" icon="plus" label={action} href={hrefWith({ dialog: "create" })} />
+        isKnown && (
+          <Button
+            kind="primary"
+            icon="plus"
+            label={action}
+            href={hrefWith({ dialog: "create" })}
+            unavailable={may(change) ? undefined : needs(change, "cluster")}
+          />
         )
       }
     >

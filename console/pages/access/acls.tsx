@@ -1,26 +1,43 @@
 /** The ACLs of the cluster. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import {
+  OPERATIONS_OF,
+  storedAclWarning,
+  unambiguous,
+} from "../../../src/core/security/ineffective.ts";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { hrefWith, param, queryString, topicHref } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import type { Column } from "../../ui/table.tsx";
-import { type Acl, actionColumn, itemToDelete, List } from "./list.tsx";
+import {
+  type Acl,
+  type AclList,
+  actionColumn,
+  type Changed,
+  Details,
+  itemToDelete,
+  List,
+} from "./list.tsx";
 import { completed, EMPTY_REQUEST, flagsOf, RequestFields } from "./request-fields.tsx";
 
-function resourceOf({ patternType, resourceName, resourceType }: Acl): string {
+function resourceOf({ patternType, resourceName: name, resourceType }: Acl): string {
+  const resourceName = unambiguous(name);
   if (resourceType === "cluster") return "the cluster";
   if (patternType === "prefixed") return `${resourceType}s that start with ${resourceName}`;
   return resourceName === "*" ? `all ${resourceType}s` : `${resourceType} ${resourceName}`;
 }
 
 const sentenceOf = (acl: Acl): string =>
-  `${acl.permission} ${acl.principal} to ${acl.operation} ${resourceOf(acl)}${acl.host === "*" ? "" : ` from ${acl.host}`}`;
+  `${acl.permission} ${unambiguous(acl.principal)} to ${acl.operation} ${resourceOf(acl)}${acl.host === "*" ? "" : ` from ${acl.host}`}`;
 
-const commandOf = (verb: "add" | "remove", acl: Acl): string =>
+/** The command has no options for the other types of resource, and would select more without them. */
+const commandOf = (verb: "add" | "remove", acl: Acl): string | undefined =>
+  OPERATIONS_OF[acl.resourceType] &&
   ottla(`acl ${verb}`, [], {
     ...flagsOf(acl),
     prefixed: acl.patternType === "prefixed",
@@ -33,16 +50,22 @@ const COLUMNS: readonly Column<Acl>[] = [
     title: "Principal",
     sort: (row) => row.principal,
     wrap: true,
-    cell: ({ principal }) => principal,
+    cell: ({ host, principal }) => (
+      <>
+        {unambiguous(principal)}
+        <Details lines={[host !== "*" && `from ${host}`]} />
+      </>
+    ),
   },
   {
     title: "Permission",
     sort: (row) => row.permission,
     whole: true,
     wideOnly: true,
-    cell: ({ permission }) => (
-      <Badge tone={permission === "deny" ? "bad" : "good"}>{permission}</Badge>
-    ),
+    cell: (acl) => {
+      const tone = acl.permission === "deny" ? "bad" : "good";
+      return <Badge tone={storedAclWarning(acl) ? "neutral" : tone}>{acl.permission}</Badge>;
+    },
   },
   {
     title: "Operation",
@@ -57,10 +80,16 @@ const COLUMNS: readonly Column<Acl>[] = [
     narrowTitle: "Rule",
     sort: (row) => resourceOf(row),
     cell: (acl) => (
-      <span>
+      <>
         <strong class="narrow-only">{`${acl.permission} ${acl.operation} `}</strong>
         {resourceOf(acl)}
-      </span>
+        {storedAclWarning(acl) && (
+          <span title={storedAclWarning(acl)}>
+            {" "}
+            <Badge tone="warn">Check this rule</Badge>
+          </span>
+        )}
+      </>
     ),
   },
   {
@@ -70,18 +99,27 @@ const COLUMNS: readonly Column<Acl>[] = [
     wideOnly: true,
     cell: ({ host }) => (host === "*" ? "any" : host),
   },
-  actionColumn<Acl>("delete", (acl) => `Remove: ${sentenceOf(acl)}`, JSON.stringify),
+  actionColumn<Acl>("delete", "alter", (acl) => `Remove: ${sentenceOf(acl)}`, JSON.stringify),
 ];
+
+const FIELDS = [
+  "principal",
+  "permission",
+  "operation",
+  "resourceType",
+  "resourceName",
+  "patternType",
+  "host",
+] as const;
+
+/** The broker would fill in a missing field, and so remove another ACL than the dialog shows. */
+const isWhole = (item: Partial<Acl> | undefined): item is Acl =>
+  FIELDS.every((field) => typeof item?.[field] === "string");
 
 export function Acls(): VNode {
   const item = itemToDelete<Acl>();
   const topic = param("topic");
-  const dialog =
-    param("dialog") === "create" ? (
-      <Add />
-    ) : (
-      item?.principal !== undefined && <Remove acl={item as Acl} />
-    );
+  const dialog = param("dialog") === "create" ? <Add /> : isWhole(item) && <Remove acl={item} />;
   const query = topic === undefined ? {} : { resourceType: "topic", resourceName: topic };
   return (
     <>
@@ -111,9 +149,11 @@ function Add(): VNode {
     permission: isDeny ? "deny" : "allow",
     host: host.trim() || "*",
   };
-  async function run(): Promise<string> {
-    await send("POST", "/acls", { acls: [acl] });
-    return `Added: ${sentenceOf(acl)}.`;
+  async function run(): Promise<Result> {
+    const { changed } = await send<Changed>("POST", "/acls", { acls: [acl] });
+    return changed
+      ? done(`Added: ${sentenceOf(acl)}.`)
+      : nothingToDo(`This ACL exists already: ${sentenceOf(acl)}.`);
   }
   return (
     <ActionDialog title="Add an ACL" action="Add ACL" command={commandOf("add", acl)} run={run}>
@@ -127,9 +167,12 @@ function Add(): VNode {
 }
 
 function Remove({ acl }: { acl: Acl }): VNode {
-  async function run(): Promise<string> {
-    await send("DELETE", `/acls${queryString(acl)}`);
-    return "Removed the ACL.";
+  const warning = storedAclWarning(acl);
+  async function run(): Promise<Result> {
+    const { acls } = await send<AclList>("DELETE", `/acls${queryString(acl)}`);
+    return acls.length > 0
+      ? done(`Removed: ${sentenceOf(acl)}.`)
+      : nothingToDo(`This ACL was already gone: ${sentenceOf(acl)}.`);
   }
   return (
     <ActionDialog
@@ -140,7 +183,11 @@ function Remove({ acl }: { acl: Acl }): VNode {
       run={run}
     >
       <p class="mono">{sentenceOf(acl)}</p>
-      <p>The change also applies to clients that are connected.</p>
+      {warning && <Notice tone="warn">This rule probably has no effect: {warning}</Notice>}
+      <p>
+        {acl.permission === "deny" && "Without this Deny, every matching Allow applies. "}
+        The change also applies to clients that are connected.
+      </p>
     </ActionDialog>
   );
 }

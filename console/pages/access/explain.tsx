@@ -1,13 +1,14 @@
 /** Names the rule that allows or denies an operation. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
+import { unambiguous } from "../../../src/core/security/ineffective.ts";
+import { get } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import { useApi } from "../../lib/resource.ts";
+import { printable } from "../../lib/format.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { TextField } from "../../ui/fields.tsx";
 import { Card } from "../../ui/layout.tsx";
-import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import type { AclExplanation } from "./list.tsx";
 import {
@@ -23,11 +24,26 @@ type Question = AclRequest & {
   readonly groups: string | undefined;
 };
 
+interface Reply {
+  readonly question: Question;
+  readonly answer: AclExplanation | Error;
+}
+
 export function Explain(): VNode {
   const [request, setRequest] = useState(EMPTY_REQUEST);
   const [host, setHost] = useState("");
   const [groups, setGroups] = useState("");
-  const [asked, setAsked] = useState<Question>();
+  const [reply, setReply] = useState<Reply>();
+  const latest = useRef<Question>(undefined);
+  /** Only a click asks, because the brokers audit each question that they refuse. */
+  async function ask(question: Question): Promise<void> {
+    latest.current = question;
+    setReply(undefined);
+    const answer = await get<AclExplanation>("/acls/explain", question).catch(
+      (error: Error) => error,
+    );
+    if (latest.current === question) setReply({ question, answer });
+  }
   return (
     <>
       <Card padded>
@@ -35,7 +51,7 @@ export function Explain(): VNode {
           class="stack"
           onSubmit={(event) => {
             event.preventDefault();
-            setAsked({
+            void ask({
               ...completed(request),
               host: host.trim() || undefined,
               groups: groups.trim() || undefined,
@@ -60,12 +76,12 @@ export function Explain(): VNode {
           </div>
         </form>
       </Card>
-      {asked && <Answer key={JSON.stringify(asked)} question={asked} />}
+      {reply && <Answer {...reply} />}
     </>
   );
 }
 
-function Answer({ question }: { question: Question }): VNode {
+function Answer({ answer, question }: Reply): VNode {
   const { host, operation, principal, resourceName, resourceType } = question;
   const memberOf = question.groups
     ?.split(";")
@@ -73,17 +89,21 @@ function Answer({ question }: { question: Question }): VNode {
     .filter(Boolean);
   return (
     <>
-      <Loaded resource={useApi<AclExplanation>("/acls/explain", question)}>
-        {({ allowed, groups, rule }) => (
-          <Notice tone={allowed ? "good" : "bad"} alert>
-            <strong>
-              {principal} {allowed ? "may" : "may not"} {operation} {resourceType} {resourceName}.
-            </strong>
-            <p>Deciding rule: {rule}</p>
-            {groups && <p>Groups: {groups.join(", ")}</p>}
-          </Notice>
-        )}
-      </Loaded>
+      {answer instanceof Error ? (
+        <Notice tone="warn" alert>
+          <strong>There is no answer.</strong>
+          <p>{printable(answer.message)}</p>
+        </Notice>
+      ) : (
+        <Notice tone={answer.allowed ? "good" : "bad"} alert>
+          <strong>
+            {unambiguous(principal)} {answer.allowed ? "may" : "may not"} {operation} {resourceType}{" "}
+            {unambiguous(resourceName)}.
+          </strong>
+          <p>Deciding rule: {answer.rule}</p>
+          {answer.groups && <p>Groups: {answer.groups.join(", ")}</p>}
+        </Notice>
+      )}
       <Command
         line={ottla("acl explain", [], { ...flagsOf(question), "member-of": memberOf, host })}
       />

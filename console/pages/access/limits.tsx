@@ -3,13 +3,23 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import { duration, number } from "../../lib/format.ts";
+import { duration, NONE, number } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { href, hrefWith, param } from "../../lib/router.ts";
 import { ActionDialog, Dialog } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import type { Column } from "../../ui/table.tsx";
-import { actionColumn, type Limit, type LimitPage, List } from "./list.tsx";
+import {
+  actionColumn,
+  type Changed,
+  Details,
+  itemToDelete,
+  type Limit,
+  type LimitPage,
+  List,
+} from "./list.tsx";
 
 const HOUR_MS = 3_600_000;
 /** Stands for the empty prefix in a URL. No topic name contains it. */
@@ -18,23 +28,64 @@ const ALL = "*";
 const titleOf = (prefix: string): string => (prefix === "" ? "all topics" : `"${prefix}"`);
 const itemOf = ({ prefix }: Limit): string => prefix || ALL;
 
+type Rules = Pick<
+  Limit,
+  "prefix" | "maxPartitions" | "minReplicationFactor" | "maxRetentionMs" | "deletionProtection"
+>;
+
+/** What the dialog that removes a limit shows, and all that it removes. */
+function rulesOf(limit: Rules): Rules {
+  const { deletionProtection, maxPartitions, maxRetentionMs, minReplicationFactor, prefix } = limit;
+  return { prefix, maxPartitions, minReplicationFactor, maxRetentionMs, deletionProtection };
+}
+
+function linesOf(limit: Rules): string[] {
+  const { deletionProtection, maxPartitions, maxRetentionMs, minReplicationFactor } = limit;
+  return [
+    maxPartitions !== undefined && `Max. partitions ${number(maxPartitions)}`,
+    minReplicationFactor !== undefined && `Min. replicas ${minReplicationFactor}`,
+    maxRetentionMs !== undefined && `Max. retention ${duration(maxRetentionMs)}`,
+    deletionProtection === true && "Protected from deletion",
+  ].filter((line) => line !== false);
+}
+
 const COLUMNS: readonly Column<Limit>[] = [
-  { title: "Prefix", sort: (row) => row.prefix, cell: ({ prefix }) => prefix || "All topics" },
+  {
+    title: "Prefix",
+    sort: (row) => row.prefix,
+    wrap: true,
+    cell: (row) => (
+      <>
+        {row.prefix || "All topics"}
+        <Details lines={[`Partitions ${number(row.partitionsCount)}`, ...linesOf(row)]} />
+      </>
+    ),
+  },
   {
     title: "Partitions",
     sort: (row) => row.partitionsCount,
     number: true,
+    wideOnly: true,
     cell: ({ maxPartitions: most, partitionsCount }) =>
       `${number(partitionsCount)}${most === undefined ? "" : ` of ${number(most)}`}`,
   },
-  { title: "Min. replicas", number: true, wideOnly: true, cell: (row) => row.minReplicationFactor },
+  {
+    title: "Min. replicas",
+    number: true,
+    wideOnly: true,
+    cell: (row) => row.minReplicationFactor ?? NONE,
+  },
   {
     title: "Max. retention",
     number: true,
     wideOnly: true,
-    cell: ({ maxRetentionMs }) => maxRetentionMs && duration(maxRetentionMs),
+    cell: ({ maxRetentionMs }) => (maxRetentionMs ? duration(maxRetentionMs) : NONE),
   },
-  { title: "Deletion", wideOnly: true, cell: (row) => (row.deletionProtection ? "Protected" : "") },
+  {
+    title: "Deletion",
+    wideOnly: true,
+    cell: (row) => (row.deletionProtection ? "Protected" : NONE),
+  },
   {
     title: "Violations",
     sort: (row) => row.violationsCount,
@@ -48,20 +99,37 @@ const COLUMNS: readonly Column<Limit>[] = [
         </a>
       ),
   },
-  actionColumn<Limit>("edit", ({ prefix }) => `Edit the limit for ${titleOf(prefix)}`, itemOf),
-  actionColumn<Limit>("delete", ({ prefix }) => `Remove the limit for ${titleOf(prefix)}`, itemOf),
+  actionColumn<Limit>(
+    "edit",
+    "alter-configs",
+    ({ prefix }) => `Edit the limit for ${titleOf(prefix)}`,
+    itemOf,
+  ),
+  actionColumn<Limit>(
+    "delete",
+    "alter-configs",
+    ({ prefix }) => `Remove the limit for ${titleOf(prefix)}`,
+    (row) => JSON.stringify(rulesOf(row)),
+  ),
 ];
 
 export function Limits(): VNode {
   const item = param("item");
+  const removed = itemToDelete<Rules>();
+  const { isKnown, may } = useRights("cluster");
+  const hidden =
+    isKnown && !may("describe-configs")
+      ? `You see only the limits of topics that you may describe. The full list is hidden. ${needs("describe-configs", "cluster")}`
+      : undefined;
   return (
     <>
-      <List name="limits" noun="limit" columns={COLUMNS}>
+      <List name="limits" noun="limit" columns={COLUMNS} hidden={hidden}>
         A limit bounds the partitions, replication and retention of the topics with a prefix, and
         can protect them from deletion.
       </List>
       {param("dialog") === "create" && <SetLimit />}
-      {item !== undefined && <LimitDialog key={item} item={item} />}
+      {typeof removed?.prefix === "string" && <Remove {...rulesOf(removed as Rules)} />}
+      {item !== undefined && removed === undefined && <LimitDialog key={item} item={item} />}
     </>
   );
 }
@@ -72,7 +140,6 @@ function LimitDialog({ item }: { item: string }): VNode | null {
   const dialog = param("dialog");
   if (limit === undefined) return null;
   if (dialog === "edit") return <SetLimit old={limit} />;
-  if (dialog === "delete") return <Remove prefix={limit.prefix} />;
   return dialog === "violations" ? <Violations {...limit} /> : null;
 }
 
@@ -100,9 +167,11 @@ function SetLimit({ old }: { old?: Limit }): VNode {
     maxRetentionMs: changed(hours, oldHours, HOUR_MS),
     deletionProtection: protects === (old?.deletionProtection ?? false) ? undefined : protects,
   };
-  async function run(): Promise<string> {
-    await send("PATCH", "/limits", { prefix, ...rules });
-    return `Set the limit for ${titleOf(prefix)}.`;
+  async function run(): Promise<Result> {
+    const answer = await send<Changed>("PATCH", "/limits", { prefix, ...rules });
+    return answer.changed
+      ? done(`Set the limit for ${titleOf(prefix)}.`)
+      : nothingToDo(`The limit for ${titleOf(prefix)} already has these rules.`);
   }
   return (
     <ActionDialog
@@ -170,16 +239,15 @@ function Violations({ prefix, violations, violationsCount }: Limit): VNode {
   );
 }
 
-function Remove({ prefix }: { prefix: string }): VNode {
-  async function run(): Promise<string> {
-    await send("PATCH", "/limits", {
-      prefix,
-      maxPartitions: null,
-      minReplicationFactor: null,
-      maxRetentionMs: null,
-      deletionProtection: null,
-    });
-    return `Removed the limit for ${titleOf(prefix)}.`;
+function Remove(limit: Rules): VNode {
+  const { prefix, ...rules } = rulesOf(limit);
+  async function run(): Promise<Result> {
+    const shown = Object.entries(rules).filter(([, value]) => value !== undefined);
+    const removed = Object.fromEntries(shown.map(([rule]) => [rule, null]));
+    const { changed } = await send<Changed>("PATCH", "/limits", { prefix, ...removed });
+    return changed
+      ? done(`Removed these rules for ${titleOf(prefix)}: ${linesOf(limit).join("; ")}.`)
+      : nothingToDo(`The limit for ${titleOf(prefix)} was already gone.`);
   }
   return (
     <ActionDialog
@@ -189,6 +257,7 @@ function Remove({ prefix }: { prefix: string }): VNode {
       command={ottla("limit remove", [prefix])}
       run={run}
     >
+      <p>This removes: {linesOf(limit).join("; ")}.</p>
       <p>Its topics stay as they are. The limits of other prefixes still apply to them.</p>
     </ActionDialog>
   );

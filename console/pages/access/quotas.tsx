@@ -1,15 +1,19 @@
 /** The rate limits of users, client ids and addresses. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { quotaMistake, unambiguous } from "../../../src/core/security/ineffective.ts";
+import { isEnforced } from "../../../src/core/security/quota/entity.ts";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Options } from "../../lib/command-line.ts";
-import { number, size } from "../../lib/format.ts";
+import { NONE, number, size } from "../../lib/format.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { param } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/fields.tsx";
+import { Badge } from "../../ui/status.tsx";
 import type { Column } from "../../ui/table.tsx";
-import { actionColumn, itemToDelete, List, type Quota } from "./list.tsx";
+import { actionColumn, type Changed, Details, itemToDelete, List, type Quota } from "./list.tsx";
 
 type Entity = Quota["entity"];
 
@@ -21,7 +25,7 @@ function partsOf({ clientId, ip, user }: Entity): [string, string | null][] {
 
 const titleOf = (entity: Entity): string =>
   partsOf(entity)
-    .map(([kind, name]) => (name === null ? `default ${kind}` : `${kind} ${name}`))
+    .map(([kind, name]) => (name === null ? `default ${kind}` : `${kind} ${unambiguous(name)}`))
     .join(", ");
 
 const flagsOf = (entity: Entity): Options =>
@@ -31,43 +35,76 @@ const flagsOf = (entity: Entity): Options =>
     ),
   );
 
-const rate = (value: number | undefined): string => (value === undefined ? "" : `${size(value)}/s`);
+const rate = (value: number | undefined): string =>
+  value === undefined ? NONE : `${size(value)}/s`;
+
+function linesOf(values: Quota["values"]): string[] {
+  const labels: Readonly<Record<string, (value: number) => string>> = {
+    producer_byte_rate: (value) => `Produce ${rate(value)}`,
+    consumer_byte_rate: (value) => `Fetch ${rate(value)}`,
+    controller_mutation_rate: (value) => `Partition changes ${value}/s`,
+  };
+  return Object.entries(values).map(
+    ([key, value]) => labels[key]?.(value) ?? `${key} ${number(value)}, not enforced`,
+  );
+}
+
+function Subject({ entity, values }: Quota): VNode {
+  const warning = quotaMistake(entity, { takesTokens: true })?.message;
+  return (
+    <>
+      {titleOf(entity)}
+      {warning && (
+        <span title={warning}>
+          {" "}
+          <Badge tone="warn">Check this name</Badge>
+        </span>
+      )}
+      <Details lines={linesOf(values)} />
+    </>
+  );
+}
 
 const COLUMNS: readonly Column<Quota>[] = [
   {
     title: "Applies to",
     sort: (row) => titleOf(row.entity),
-    cell: ({ entity }) => titleOf(entity),
+    wrap: true,
+    cell: (quota) => <Subject {...quota} />,
   },
   {
     title: "Produce",
     sort: (row) => row.values.producer_byte_rate,
     number: true,
+    wideOnly: true,
     cell: ({ values }) => rate(values.producer_byte_rate),
   },
   {
     title: "Fetch",
     sort: (row) => row.values.consumer_byte_rate,
     number: true,
+    wideOnly: true,
     cell: ({ values }) => rate(values.consumer_byte_rate),
   },
   {
     title: "Partition changes",
     number: true,
     wideOnly: true,
-    cell: ({ values: { controller_mutation_rate: perSecond } }) => perSecond && `${perSecond}/s`,
+    cell: ({ values: { controller_mutation_rate: perSecond } }) =>
+      perSecond ? `${perSecond}/s` : NONE,
   },
   {
     title: "Not enforced",
     wideOnly: true,
     cell: ({ values }) =>
       Object.entries(values)
-        .filter(([key]) => !key.endsWith("byte_rate") && key !== "controller_mutation_rate")
+        .filter(([key]) => !isEnforced(key))
         .map(([key, value]) => `${key} ${number(value)}`)
         .join(", "),
   },
   actionColumn<Quota>(
     "delete",
+    "alter-configs",
     ({ entity }) => `Remove the quotas of ${titleOf(entity)}`,
     JSON.stringify,
   ),
@@ -102,9 +139,14 @@ function SetQuota(): VNode {
   })
     .filter(([, text]) => text !== "")
     .map(([key, text]) => [key, Number(text)] as const);
-  async function run(): Promise<string> {
-    await send("PATCH", "/quotas", { entity, values: Object.fromEntries(rates) });
-    return `Set the quota of ${titleOf(entity)}.`;
+  async function run(): Promise<Result> {
+    const { changed } = await send<Changed>("PATCH", "/quotas", {
+      entity,
+      values: Object.fromEntries(rates),
+    });
+    return changed
+      ? done(`Set the quota of ${titleOf(entity)}.`)
+      : nothingToDo(`The quota of ${titleOf(entity)} already has these values.`);
   }
   return (
     <ActionDialog
@@ -138,19 +180,22 @@ function SetQuota(): VNode {
 }
 
 function Remove({ entity, values }: Quota): VNode {
-  async function run(): Promise<string> {
+  async function run(): Promise<Result> {
     const removed = Object.fromEntries(Object.keys(values).map((key) => [key, null]));
-    await send("PATCH", "/quotas", { entity, values: removed });
-    return `Removed the quotas of ${titleOf(entity)}.`;
+    const { changed } = await send<Changed>("PATCH", "/quotas", { entity, values: removed });
+    return changed
+      ? done(`Removed the quotas of ${titleOf(entity)}.`)
+      : nothingToDo(`The quotas of ${titleOf(entity)} were already gone.`);
   }
   return (
     <ActionDialog
       title={`Remove the quotas of ${titleOf(entity)}`}
       action="Remove quotas"
       danger
-      command={ottla("quota remove", [], flagsOf(entity))}
+      command={ottla("quota remove", Object.keys(values), flagsOf(entity))}
       run={run}
     >
+      <p>This removes: {linesOf(values).join("; ")}.</p>
       <p>The next less specific quota applies, if there is one.</p>
     </ActionDialog>
   );

@@ -1,19 +1,11 @@
 /** The fields that name a user or group, an operation and a resource. */
 import type { VNode } from "preact";
+import { OPERATIONS_OF } from "../../../src/core/security/ineffective.ts";
 import type { Options } from "../../lib/command-line.ts";
 import { Select, TextField } from "../../ui/fields.tsx";
 import type { Acl } from "./list.tsx";
 
 export type AclRequest = Pick<Acl, "principal" | "operation" | "resourceType" | "resourceName">;
-
-const CONFIGS = ["describe-configs", "alter-configs"] as const;
-const OPERATIONS: Readonly<Partial<Record<Acl["resourceType"], readonly Acl["operation"][]>>> = {
-  topic: ["read", "write", "create", "delete", "alter", "describe", ...CONFIGS, "all"],
-  group: ["read", "delete", "describe", ...CONFIGS, "all"],
-  "transactional-id": ["write", "describe", "all"],
-  subject: ["read", "write", "delete", "describe", ...CONFIGS, "all"],
-  cluster: ["describe", "create", "delete", "alter", ...CONFIGS, "idempotent-write", "all"],
-};
 
 export const EMPTY_REQUEST: AclRequest = {
   principal: "",
@@ -27,7 +19,7 @@ export function completed(request: AclRequest): AclRequest {
   const { principal, resourceName, resourceType } = request;
   return {
     ...request,
-    principal: /^(?:User|Group):/.test(principal) ? principal : `User:${principal}`,
+    principal: /^\s*(?:user|group)\s*:/i.test(principal) ? principal : `User:${principal}`,
     resourceName: resourceType === "cluster" ? "kafka-cluster" : resourceName,
   };
 }
@@ -60,10 +52,10 @@ export function RequestFields(props: {
       />
       <Select
         label="Resource type"
-        options={optionsOf(Object.keys(OPERATIONS) as Acl["resourceType"][])}
+        options={optionsOf(Object.keys(OPERATIONS_OF) as Acl["resourceType"][])}
         value={value.resourceType}
         onChange={(resourceType) =>
-          change({ resourceType, operation: OPERATIONS[resourceType]?.[0] ?? "all" })
+          change({ resourceType, operation: OPERATIONS_OF[resourceType]?.[0] ?? "all" })
         }
       />
       <TextField
@@ -75,7 +67,7 @@ export function RequestFields(props: {
       />
       <Select
         label="Operation"
-        options={optionsOf(OPERATIONS[value.resourceType] ?? [])}
+        options={optionsOf([...(OPERATIONS_OF[value.resourceType] ?? []), "all" as const])}
         value={value.operation}
         onChange={(operation) => change({ operation })}
       />

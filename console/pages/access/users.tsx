@@ -1,8 +1,10 @@
 /** The users that log in with a password. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { idPath, send } from "../../lib/api.ts";
+import { unambiguous } from "../../../src/core/security/ineffective.ts";
+import { idPath, type RequestError, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { param } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/fields.tsx";
@@ -13,14 +15,14 @@ import { actionColumn, List, type User } from "./list.tsx";
 const nameOf = ({ name }: User): string => name;
 
 const COLUMNS: readonly Column<User>[] = [
-  { title: "User", sort: (row) => row.name, cell: nameOf },
+  { title: "User", sort: (row) => row.name, wrap: true, cell: ({ name }) => unambiguous(name) },
   {
     title: "Mechanisms",
     wideOnly: true,
     cell: ({ credentials }) => credentials.map(({ mechanism }) => mechanism).join(", "),
   },
-  actionColumn("edit", ({ name }) => `Change the password of ${name}`, nameOf),
-  actionColumn("delete", ({ name }) => `Delete ${name}`, nameOf),
+  actionColumn("edit", "alter", ({ name }) => `Change the password of ${name}`, nameOf),
+  actionColumn("delete", "alter", ({ name }) => `Delete ${name}`, nameOf),
 ];
 
 export function Users(): VNode {
@@ -43,10 +45,10 @@ function SetPassword({ user }: { user?: string }): VNode {
   const [name, setName] = useState("");
   const [password, setPassword] = useState("");
   const isNew = user === undefined;
-  async function run(): Promise<string> {
+  async function run(): Promise<Result> {
     if (isNew) await send("POST", "/users", { name, password });
     else await send("PATCH", idPath("users", user), { password });
-    return isNew ? `Created user ${name}.` : `Changed the password of ${user}.`;
+    return done(isNew ? `Created user ${name}.` : `Changed the password of ${user}.`);
   }
   return (
     <ActionDialog
@@ -59,7 +61,9 @@ function SetPassword({ user }: { user?: string }): VNode {
       <TextField
         label="Password"
         hint={
-          isNew ? "A new user has no rights until an ACL gives them." : "The user's sessions end."
+          isNew
+            ? "The user gets the rights of the ACLs for its name and for User:*."
+            : "The user's sessions end."
         }
         secret
         required
@@ -72,9 +76,14 @@ function SetPassword({ user }: { user?: string }): VNode {
 }
 
 function Delete({ user }: { user: string }): VNode {
-  async function run(): Promise<string> {
-    await send("DELETE", idPath("users", user));
-    return `Deleted user ${user}.`;
+  async function run(): Promise<Result> {
+    try {
+      await send("DELETE", idPath("users", user));
+      return done(`Deleted user ${user}.`);
+    } catch (thrown) {
+      if ((thrown as RequestError).code !== "RESOURCE_NOT_FOUND") throw thrown;
+      return nothingToDo(`User ${user} was already gone.`);
+    }
   }
   return (
     <ActionDialog
@@ -85,7 +94,8 @@ function Delete({ user }: { user: string }): VNode {
       run={run}
     >
       <Notice tone="warn">
-        The user's sessions end. The user's ACLs stay, and apply to a new user of the same name.
+        The user's sessions end. The user's ACLs and quotas stay, and apply to a new user of the
+        same name.
       </Notice>
     </ActionDialog>
   );

@@ -19,6 +19,7 @@ import { FILE_LIMITS } from "../../src/resources/files/budget.ts";
 import { parseResources } from "../../src/resources/files/resources.ts";
 import { Target } from "../../src/resources/target.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";
 import { ottla, spawnCommand } from "../support/cli.ts";
 
 const ALL: readonly Consent[] = ["delete", "shorten", "more-partitions"];
@@ -581,12 +582,23 @@ it("exports a level without a schema, and names what files cannot hold", async (
   await root.registry.setCompatibility("FULL");
   await root.registry.setCompatibility("NONE", "<level");
   await root.registry.request("PUT", "/config/%3Calias", { alias: "other" });
-  await root.admin.alterClientQuotas([
-    { entity: { clientId: "<default>" }, values: { producer_byte_rate: 1 } },
-  ]);
   const { content, omissions } = await exportResources(root, ["quotas", "subjects"], "<");
   expect(content).toEqual({ subjects: [{ name: "<level", compatibility: "NONE" }] });
-  expect(omissions.join()).toMatch(/default quota.*"FULL" of the registry.*alias "other"/);
+  expect(omissions.join()).toMatch(/"FULL" of the registry.*alias "other"/);
+});
+
+it("does not export a quota for the name <default>, which only Kafka's request stores", async () => {
+  await using plain = await startCluster({ brokers: 1 });
+  await using target = new Target(plain.clientOptions);
+  const kafka = new RawKafkaClient(plain.portsOf(1).kafkaPort, "127.0.0.1");
+  const entity = [{ entityType: "client-id", entityName: "<default>" }];
+  const ops = [{ key: "producer_byte_rate", value: 1, remove: false }];
+  await kafka
+    .ask("AlterClientQuotas", 1, { entries: [{ entity, ops }], validateOnly: false })
+    .finally(() => kafka.close());
+  const { content, omissions } = await exportResources(target, ["quotas"], "<");
+  expect(content).toEqual({});
+  expect(omissions.join()).toContain("default quota");
 });
 
 it("lets a team start the tiering that it asked for before the cluster had a store", async () => {

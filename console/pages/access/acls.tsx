@@ -158,7 +158,7 @@ function Add(): VNode {
   return (
     <ActionDialog title="Add an ACL" action="Add ACL" command={commandOf("add", acl)} run={run}>
       <RequestFields value={request} onChange={setRequest} />
-      <p class="soft small">* stands for every user, or for every resource of the type.</p>
+      <p class="soft small">* alone stands for every user, or for every resource of the type.</p>
       <Checkbox label="The resource name is a prefix" value={isPrefix} onChange={setPrefix} />
       <Checkbox label="Deny, which wins over every allow" value={isDeny} onChange={setDeny} />
       <TextField label="Client's IP address" placeholder="any" value={host} onChange={setHost} />

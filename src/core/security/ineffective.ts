@@ -3,7 +3,7 @@
  * cluster, and a warning depends on the brokers' settings. Kafka's requests store both, as Kafka does.
  */
 import { isDefaultLetterTopic } from "../model/dead-letters.ts";
-import { ANONYMOUS, GROUP_PREFIX, GROUPS_DISABLED } from "../model/principals.ts";
+import { ANONYMOUS, GROUP_PREFIX, GROUPS_DISABLED, type LoginFacts } from "../model/principals.ts";
 import { type AclBinding, type AclOperation, type ResourceType, WILDCARD } from "./acl/binding.ts";
 import { type QuotaEntity, unenforcedWarnings } from "./quota/entity.ts";
 
@@ -11,16 +11,6 @@ export interface Mistake {
   readonly field: string;
   /** Names the value, and what was probably meant. */
   readonly message: string;
-}
-
-/** How a broker's clients log in. */
-export interface LoginFacts {
-  /** The user of `admin.password.file`, which hides a stored user of its name. */
-  readonly fileUser?: string | undefined;
-  /** The users of the listeners' `sasl.jaas.config`, whose passwords work beside the stored ones. */
-  readonly staticUsers: ReadonlySet<string>;
-  /** An identity provider may give its users names such as `user:17`. */
-  readonly takesTokens: boolean;
 }
 
 export interface AccessFacts extends LoginFacts {

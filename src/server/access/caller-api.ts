@@ -14,6 +14,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, TopicId } from "../../core/model/ids.ts";
 import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
 import { TOKEN_GROUPS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
+import type { LoginFacts } from "../../core/model/principals.ts";
 import {
   type AclFilter,
   type AclOperation,
@@ -29,7 +30,7 @@ import {
   NO_GROUPS,
   principalsOf,
 } from "../../core/security/identity.ts";
-import { type AccessFacts, AUDIT_MODE, type LoginFacts } from "../../core/security/ineffective.ts";
+import { type AccessFacts, AUDIT_MODE } from "../../core/security/ineffective.ts";
 import {
   type ClientQuota,
   findQuotas,

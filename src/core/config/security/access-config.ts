@@ -1,7 +1,6 @@
 /** The broker-wide settings of ACLs, the first administrator, audit and quotas. */
 
-import { ANONYMOUS, GROUPS_CLAIM_KEY } from "../../model/principals.ts";
-import type { LoginFacts } from "../../security/ineffective.ts";
+import { ANONYMOUS, GROUPS_CLAIM_KEY, type LoginFacts } from "../../model/principals.ts";
 import { refuse, refuseJoinedSecret } from "../refuse.ts";
 import { configBoolean, configNumber, resolveConfig } from "../values.ts";
 import type { SecuritySources } from "./listener-values.ts";

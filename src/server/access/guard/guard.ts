@@ -9,10 +9,10 @@ import {
   type QuotaSettings,
   quotaSettingsOf,
 } from "../../../core/config/security/access-config.ts";
+import type { LoginFacts } from "../../../core/model/principals.ts";
 import type { OwnerAccess } from "../../../core/schedule/owners.ts";
 import type { Owner } from "../../../core/schedule/records.ts";
 import { NO_GROUPS } from "../../../core/security/identity.ts";
-import type { LoginFacts } from "../../../core/security/ineffective.ts";
 import type { LogFields } from "../../../ports/logger.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Caller } from "../../operations/caller.ts";

@@ -14,6 +14,7 @@ import { HTTP_LIMITS, type HttpLimits, PIPELINED_COUNT } from "../../../../src/a
 import { startHttpServer } from "../../../../src/api/http/server.ts";
 import { newUsage } from "../../../../src/api/http/usage.ts";
 import type { Gateway } from "../../../../src/api/services/gateway/gateway.ts";
+import { Throttles } from "../../../../src/api/services/gateway/throttles.ts";
 import { HTTP_APIS, type HttpApi } from "../../../../src/core/config/http-config.ts";
 import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
@@ -47,7 +48,11 @@ function contextOf(names: readonly HttpApi[], limits: Partial<HttpLimits>) {
     version: "1.2.3",
     consoleDirectory,
     // A request that gets as far as its topic stays in progress.
-    gateway: async () => ({ topic: () => new Promise(() => {}) }) as unknown as Gateway,
+    gateway: async () =>
+      ({
+        topic: () => new Promise(() => {}),
+        throttles: new Throttles(clock),
+      }) as unknown as Gateway,
     registry: () => Promise.reject(new Error("no test here reaches the registry")),
   } satisfies ApiContext;
 }

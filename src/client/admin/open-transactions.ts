@@ -81,7 +81,8 @@ async function ask(
   });
 }
 
-async function oldestOpen(
+/** By the key of each partition that has an open transaction. */
+export async function oldestOpen(
   admin: Admin,
   partitions: readonly TopicPartition[],
   timeoutMs: number,

@@ -32,7 +32,8 @@ export function deserializer<Name extends keyof Calls>(
 }
 
 /** Extracts the system's connection error from the text that grpc-js wraps around it. */
-const WRAPPED = /^No connection established\. Last error: (?:Error: )?(.+)\. Resolution note: $/;
+const WRAPPED =
+  /^.*No connection established\. Last error: (?:Error: )?|\s*\.? Resolution note: .*$/gs;
 /**
  * How grpc-js refuses an unknown method. It uses the same status for a call whose request or response
  * was lost with its connection, and for HTTP status 404.
@@ -52,7 +53,7 @@ export function statusError(error: ServiceError, what: string): OttlaError {
       ...(typeof field === "string" && field !== "" ? { field } : {}),
     });
   }
-  const message = `${what}: ${error.details.replace(WRAPPED, "$1")}`;
+  const message = `${what}: ${error.details.replace(WRAPPED, "")}`;
   if (error.code === status.UNIMPLEMENTED && error.details.startsWith(UNKNOWN_METHOD)) {
     return new OttlaError(
       "UNSUPPORTED_VERSION",

@@ -5,7 +5,7 @@ import { filterExpression } from "../../../console/pages/records/filter.ts";
 import { compileFilter } from "../../../src/api/services/gateway/filters/filter-expression.ts";
 
 describe("the filter field", () => {
-  const matches = (typed: string, key: string | null, value: string | null): boolean =>
+  const matches = (typed: string, key: string | null, value: string | null) =>
     compileFilter(filterExpression(typed))({
       partition: 0,
       offset: 0,

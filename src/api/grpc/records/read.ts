@@ -6,14 +6,14 @@ import type { Gateway } from "../../services/gateway/gateway.ts";
 import { type Cursor, decodeCursor, encodeCursor } from "../../services/gateway/read/cursor.ts";
 import { type Page, readPage } from "../../services/gateway/read/read.ts";
 import type { ReadRequest, ReadStart } from "../../services/gateway/read/read-start.ts";
-import { tailRecords } from "../../services/gateway/read/tail.ts";
+import { type TailChunk, tailRecords } from "../../services/gateway/read/tail.ts";
 import { readerOf } from "../../services/gateway/reader.ts";
 import { invalid } from "../calls/status.ts";
 import { type CallHandlers, oneRequest, type RecordsCall } from "./call.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 import { decoded, responseLists, within } from "./messages.ts";
 
-type Chunk = Pick<Page, "cursor" | "gaps" | "records">;
+type Chunk = TailChunk & Partial<Pick<Page, "remaining">>;
 
 const PAGE_COUNT = 10_000;
 
@@ -30,6 +30,10 @@ export function serveRead(call: RecordsCall): CallHandlers {
       partitions: given.partitions.length > 0 ? given.partitions : undefined,
       start: startOf(given),
       allowGaps: given.allowGaps,
+      wantsHeldBack: true,
+      key: given.key ?? undefined,
+      sinceMs: timeOf("since", given.since),
+      untilMs: timeOf("until", given.until),
       filter: given.filter.trim() || undefined,
       isolation: given.readUncommitted ? "read_uncommitted" : "read_committed",
     };
@@ -54,7 +58,8 @@ async function* pagesToEnd(gateway: Gateway, request: ReadRequest): AsyncGenerat
 }
 
 /** The cursor of each response stops before the records of the following ones. */
-function responsesOf(topic: string, { cursor, gaps, records }: Chunk): readonly Out.ReadResponse[] {
+function responsesOf(topic: string, chunk: Chunk): readonly Out.ReadResponse[] {
+  const { cursor, gaps, records, remaining, scanned, unchecked } = chunk;
   const positions = new Map(cursor.positions);
   const lastFirst = responseLists(records)
     .toReversed()
@@ -64,7 +69,19 @@ function responsesOf(topic: string, { cursor, gaps, records }: Chunk): readonly 
       return { records: list, cursor: text };
     });
   const named = gaps.map((gap) => ({ topic, ...gap }));
-  return lastFirst.reverse().map((each, index) => ({ gaps: index === 0 ? named : [], ...each }));
+  const heldBack = chunk.heldBack.map((each) => ({
+    ...each,
+    producerId: each.producerId ?? undefined,
+    transactionalId: each.transactionalId ?? undefined,
+  }));
+  const once = { gaps: named, scanned, unchecked: unchecked ?? undefined };
+  return lastFirst.reverse().map((each, index) => {
+    return { ...(index === 0 ? once : { gaps: [], scanned: 0 }), remaining, heldBack, ...each };
+  });
+}
+
+function timeOf(field: string, ms: number | null | undefined): number | undefined {
+  return typeof ms === "number" ? within(field, ms, 0, Number.MAX_SAFE_INTEGER) : undefined;
 }
 
 function startOf({ cursor, follow, fromEnd, last, offset, timestamp }: In.ReadRequest): ReadStart {

@@ -27,6 +27,10 @@ export const RecordsQuery = z.strictObject({
     .optional(),
   order: z.enum(["oldest", "newest"]).optional().describe("newest reads backwards from the start"),
   limit: whole(1, 10_000).optional().describe("Default 100, or the value of last"),
+  key: z.string().optional().describe("Only records with this key, as stored or as decoded"),
+  keyEncoding: headerEncoding.default("text").describe("base64 gives the stored bytes of key"),
+  since: z.string().optional().describe("Only records with this timestamp or a later one"),
+  until: z.string().optional().describe("Only records with a timestamp before this one"),
   filter: z
     .string()
     .max(2_000)
@@ -70,12 +74,33 @@ export const Gap = z.object({
 export type Gap = z.infer<typeof Gap>;
 const gaps = z.array(Gap).describe("Deleted before they were read. Empty without allowGaps");
 
+const heldBack = z
+  .array(
+    z.object({
+      topic: z.string(),
+      partition: int,
+      fromOffset: int.describe("The first offset of the open transaction"),
+      toOffset: int.describe("The high watermark"),
+      producerId: int.nullable(),
+      transactionalId: z.string().nullable().describe("Null if unknown, or hidden from the caller"),
+    }),
+  )
+  .describe("Not read, because they lie in or behind an open transaction");
+
+const unchecked = z
+  .object({ count: int, partition: int, offset: int, reason: z.string() })
+  .nullable()
+  .describe("Left out, because the filter failed or they could not be decoded. Names the first");
+
 /** `GET /api/v1/topics/{topic}/records` */
 export const RecordPage = z.object({
   records: z.array(TopicRecord),
-  cursor: z.string().describe("Continues in the same order and partitions; repeat the filter"),
+  cursor: z.string().describe("Continues in the same order and partitions; repeat the search"),
   done: z.boolean().describe("No partition has a further record in this direction at present"),
-  scanned: int.describe("Records examined; a filter stops at its scan budget"),
+  scanned: int.describe("Records examined; a search stops at its scan budget"),
+  remaining: int.describe("Offsets left to examine, in the partitions that have a leader"),
+  unchecked,
+  heldBack,
   unavailablePartitions: z.array(int).describe("Not read yet, because they have no leader"),
   gaps,
 });
@@ -85,5 +110,11 @@ export type RecordPage = z.infer<typeof RecordPage>;
  * The data of a live tail's `records` event, whose id is the cursor. The first event comes at once
  * and may be empty. A `failure` event holds an `ErrorResponse` and ends the stream.
  */
-export const TailEvent = z.object({ records: z.array(TopicRecord), scanned: int, gaps });
+export const TailEvent = z.object({
+  records: z.array(TopicRecord),
+  scanned: int,
+  unchecked,
+  heldBack,
+  gaps,
+});
 export type TailEvent = z.infer<typeof TailEvent>;

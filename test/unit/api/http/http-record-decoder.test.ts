@@ -37,7 +37,7 @@ test("text, tombstones, short values and small numbers do not load the registry"
 test("unknown ids share one request, which is repeated only for a new id or after a time", async () => {
   const { current, decoder, time } = setUp();
   expect((await decoder.decode(UNKNOWN))[4]?.value?.schema.error).toMatch("5 is not registered");
-  await decoder.forFilter("value.n == 1", UNKNOWN);
+  expect((await decoder.forSearch(UNKNOWN, "value"))[4]?.error).toMatch("5 is not registered");
   expect(current).toHaveBeenCalledTimes(1);
   time.nowMs += 5_000;
   await decoder.decode(UNKNOWN);
@@ -51,8 +51,8 @@ test("without a leader, records come with the reason, and a filter on them fails
   await vi.waitFor(() => expect(current).toHaveBeenCalled());
   time.expire();
   expect((await decoding)[0]?.value?.schema.error).toMatch("registry is unavailable");
-  await expect(decoder.forFilter("value.n == 1", UNKNOWN)).rejects.toMatchObject({
+  await expect(decoder.forSearch(UNKNOWN, "value")).rejects.toMatchObject({
     code: "LEADER_NOT_AVAILABLE",
   });
-  expect(await decoder.forFilter("offset == 1", UNKNOWN)).toEqual(UNKNOWN);
+  expect((await decoder.forSearch(UNKNOWN, "key")).filter(Boolean)).toEqual([]);
 });

@@ -6,13 +6,15 @@ import { SchemaError } from "../../../../core/model/schema-types.ts";
 import { usesOfGuid, usesOfId } from "../../../../core/registry/queries.ts";
 import type { Version } from "../../../../core/registry/types.ts";
 import type { Ports } from "../../../../ports/ports.ts";
-import { type Framed, SCHEMA_ID_HEADERS, unframe } from "../../../../schema/framing.ts";
+import type { Framed } from "../../../../schema/framing.ts";
 import type { SchemaWorker } from "../../../../schema/worker.ts";
+import type { Decoded, Part, SearchDecoder } from "../../../services/gateway/filters/search.ts";
 import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
 import type { RegistrySession } from "../../../services/registry/registry.ts";
 import type { RecordSchema } from "../subjects-contract.ts";
+import { framedPart } from "./framed-part.ts";
 
-export type Part = "key" | "value";
+export type { Part };
 
 export interface DecodedPart {
   readonly schema: RecordSchema;
@@ -34,7 +36,6 @@ interface Item {
   readonly into: DecodedRecord;
 }
 
-const QUOTE = 0x22;
 const PARTS = ["key", "value"] as const;
 /** A read must not stall because the registry's partition has no leader. */
 const CATCH_UP_MS = 2_000;
@@ -55,7 +56,16 @@ export interface DecoderOptions {
   readonly open: () => Promise<SchemaAccess>;
 }
 
-export class RecordDecoder {
+/** For a listener without the registry. A search must not take an encoded record for one that does not match. */
+export const NO_REGISTRY: SearchDecoder = {
+  forSearch: async (records, part) =>
+    records.map(
+      (record) =>
+        framedPart(record, part) && { error: "it names a schema, and http.apis lacks registry" },
+    ),
+};
+
+export class RecordDecoder implements SearchDecoder {
   readonly #options: DecoderOptions;
   #access: Promise<SchemaAccess> | undefined;
   #misses = { names: new Set<number | string>(), untilMs: 0, outage: "" };
@@ -91,25 +101,14 @@ export class RecordDecoder {
     return decoded;
   }
 
-  /**
-   * The records as a filter sees them. Rejects if a record cannot be decoded at present, because
-   * the filter would skip it unnoticed.
-   */
-  async forFilter(filter: string, records: readonly RawRecord[]): Promise<readonly RawRecord[]> {
-    const parts = PARTS.filter((part) => (part === "key" ? /key/ : /value|text/).test(filter));
-    const decoded = await this.decode(records, parts);
-    return records.map((record, index) => {
-      const { key, value } = decoded[index] as DecodedRecord;
-      const failed = [key, value].find((part) => part?.isTransient);
-      if (failed !== undefined) {
-        const message = `the filter cannot be applied: ${failed.schema.error}`;
-        throw new OttlaError("LEADER_NOT_AVAILABLE", message);
-      }
-      if (key?.json === undefined && value?.json === undefined) return record;
-      // A filter compares a key as text, so a string loses its quotes.
-      const isQuoted = key?.json?.[0] === QUOTE;
-      const keyText = isQuoted ? Buffer.from(JSON.parse(String(key?.json)) as string) : key?.json;
-      return { ...record, key: keyText ?? record.key, value: value?.json ?? record.value };
+  async forSearch(records: readonly RawRecord[], part: Part): Promise<readonly Decoded[]> {
+    return (await this.decode(records, [part])).map(({ [part]: decoded }) => {
+      if (decoded === undefined) return undefined;
+      const { isTransient, json, schema } = decoded;
+      if (json !== undefined) return { json: json.toString() };
+      if (!isTransient) return { error: String(schema.error) };
+      const message = `the search cannot continue, because a ${part} cannot be decoded: ${schema.error}`;
+      throw new OttlaError("LEADER_NOT_AVAILABLE", message, { field: "decode" });
     });
   }
 
@@ -197,15 +196,6 @@ export class RecordDecoder {
     }
     share.signal.throwIfAborted();
   }
-}
-
-/** Ids start at 1, so a small big-endian number is never taken for a frame. */
-function framedPart(record: RawRecord, part: Part): Framed | undefined {
-  const data = record[part];
-  if (data === null) return undefined;
-  const header = record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part]);
-  const framed = unframe(data, header?.value);
-  return framed !== undefined && "id" in framed && framed.id < 1 ? undefined : framed;
 }
 
 function nameOf(framed: Framed): number | string {

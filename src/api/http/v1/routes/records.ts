@@ -5,6 +5,7 @@ import type { RawRecord, ScheduleFields } from "../../../../client/index.ts";
 import { isoTime } from "../../../../core/base/iso-time.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
+import { searchKey } from "../../../services/gateway/filters/search.ts";
 import type { Gateway } from "../../../services/gateway/gateway.ts";
 import { produceRecords } from "../../../services/gateway/produce.ts";
 import { decodeCursor, encodeCursor } from "../../../services/gateway/read/cursor.ts";
@@ -19,7 +20,7 @@ import { bodyText, JSON_TYPE } from "../../json-body.ts";
 import { requireQuota } from "../../quota.ts";
 import { NewRecord, ProduceQuery, ProduceResponse } from "../produce-contract.ts";
 import { IDEMPOTENCY_KEY, withIdempotencyKey } from "../records/idempotency-key.ts";
-import { RecordDecoder } from "../records/record-decoder.ts";
+import { NO_REGISTRY, RecordDecoder } from "../records/record-decoder.ts";
 import { encodeRecords } from "../records/record-encoder.ts";
 import {
   collectRecords,
@@ -129,7 +130,7 @@ async function sendRecords(
   share: ReadShare,
 ): Promise<void> {
   const { caller, owner, signal } = exchange;
-  const { allowGaps, encoding, isolation } = query;
+  const { allowGaps, encoding, isolation, key, since, until } = query;
   const partitions = query.partition?.split(",").map(Number);
   const filter = query.filter?.trim() || undefined;
   const { names, ports } = exchange.context;
@@ -147,8 +148,12 @@ async function sendRecords(
     topic,
     partitions,
     filter,
+    key: key === undefined ? undefined : searchKey(key, query.keyEncoding, "key"),
+    sinceMs: since === undefined ? undefined : timeOf("since", since),
+    untilMs: until === undefined ? undefined : timeOf("until", until),
     isolation,
-    decoder,
+    decoder: decoder ?? (query.decode ? NO_REGISTRY : undefined),
+    wantsHeldBack: true,
     allowGaps,
   };
   if (exchange.accepts("text/event-stream")) {
@@ -184,8 +189,9 @@ async function* tailEvents(
   request: ReadRequest,
   print: Print,
 ): AsyncGenerator<ServerEvent> {
-  for await (const { cursor, gaps, records, scanned } of tailRecords(gateway, request)) {
-    const data = await print(records, JSON.stringify({ scanned, gaps }));
+  for await (const chunk of tailRecords(gateway, request)) {
+    const { cursor, gaps, heldBack, records, scanned, unchecked } = chunk;
+    const data = await print(records, JSON.stringify({ scanned, unchecked, heldBack, gaps }));
     yield { event: "records", id: encodeCursor(cursor), data };
   }
 }
@@ -196,7 +202,7 @@ function tailStart(query: Query, lastEventId: string | string[] | undefined): Re
     throw invalid("order", query.order, "a live tail reads oldest first");
   if (query.limit !== undefined) throw invalid("limit", query.limit, "a live tail has no limit");
   if (lastEventId) return { type: "cursor", cursor: decodeCursor(String(lastEventId)) };
-  return startOf(query) ?? { type: "end" };
+  return startOf(query) ?? { type: query.since === undefined ? "end" : "beginning" };
 }
 
 /** A cursor replaces the other starts, so that a client can append it to its first URL. */
@@ -214,18 +220,18 @@ function startOf(query: Query): ReadStart | undefined {
   if (from !== undefined) return { type: from };
   if (last !== undefined) return { type: "last", count: last };
   if (offset !== undefined) return { type: "offset", offset };
-  return time === undefined ? undefined : { type: "time", timestampMs: timeOf(time) };
+  return time === undefined ? undefined : { type: "time", timestampMs: timeOf("time", time) };
 }
 
-function timeOf(text: string): number {
+function timeOf(field: string, text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   // The `+` of a zone arrives as a space unless the client escaped it.
   const iso = text.replace(/ (?=\d\d:?\d\d$)/, "+");
   const timestampMs = /^\d{4}-\d\d-\d\d(?:T.+)?$/.test(iso) ? isoTime(iso) : Number.NaN;
   if (timestampMs >= 0) return timestampMs;
   throw invalid(
-    "time",
+    field,
     text,
-    "expected ISO-8601 such as 2026-01-31T12:00:00Z, or ms since the Unix epoch",
+    "expected ISO-8601 such as 2026-01-31T12:00:00Z, or ms since the Unix epoch, in 1970 or later",
   );
 }

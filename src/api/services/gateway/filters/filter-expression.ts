@@ -1,15 +1,10 @@
-/** Compiles and evaluates record filters, which are CEL expressions. Runs in the filter thread. */
+/** Compiles and evaluates record filters, which are CEL expressions. A broker runs them in its filter thread. */
 import { Environment } from "@marcbachmann/cel-js";
 import { parse, parseNumberAndBigInt } from "lossless-json";
+import type { FilterInput, Verdict } from "./search.ts";
 
-export interface FilterInput {
-  readonly partition: number;
-  readonly offset: number;
-  readonly timestamp: number;
-  readonly key: string | null;
-  readonly value: string | null;
-  readonly headers: readonly (readonly [string, string | null])[];
-}
+/** A reason can quote a part of the record. */
+const REASON_LENGTH = 200;
 
 const ENVIRONMENT = new Environment({ homogeneousAggregateLiterals: false })
   .registerVariable("key", "dyn")
@@ -22,9 +17,9 @@ const ENVIRONMENT = new Environment({ homogeneousAggregateLiterals: false })
 
 /**
  * Throws if the expression is invalid or cannot be true or false. A record for which the evaluation
- * fails, such as one without a field that the expression reads, does not match.
+ * fails, such as one without a field that the expression reads, gets the reason.
  */
-export function compileFilter(expression: string): (record: FilterInput) => boolean {
+export function compileFilter(expression: string): (record: FilterInput) => Verdict {
   const { error, type, valid } = ENVIRONMENT.check(expression);
   if (!valid) throw new Error(error?.message);
   if (type !== "bool" && type !== "dyn") {
@@ -43,9 +38,11 @@ export function compileFilter(expression: string): (record: FilterInput) => bool
         offset: BigInt(offset),
         timestamp: BigInt(timestamp),
       };
-      return evaluate(variables) === true;
-    } catch {
-      return false;
+      const result: unknown = evaluate(variables);
+      return typeof result === "boolean" ? result : "the filter gave neither true nor false";
+    } catch (thrown) {
+      const { message, summary = message } = thrown as Error & { summary?: string };
+      return `the filter failed: ${summary.slice(0, REASON_LENGTH)}`;
     }
   };
 }

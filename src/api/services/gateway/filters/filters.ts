@@ -6,19 +6,20 @@ import { OttlaError } from "../../../../core/model/errors.ts";
 import type { Ports } from "../../../../ports/ports.ts";
 import { GATEWAY_LIMITS } from "../limits.ts";
 import { bytesOf } from "../record-bytes.ts";
-import type { FilterInput } from "./filter-expression.ts";
 import type { FilterAnswer, FilterJob } from "./filter-thread.ts";
+import {
+  type FilterInput,
+  isSearch,
+  type Search,
+  type SearchDecoder,
+  searchRecords,
+  type Verdict,
+} from "./search.ts";
 
-interface FilterDecoder {
-  forFilter(filter: string, records: readonly RawRecord[]): Promise<readonly RawRecord[]>;
-}
-
-export interface FilterRequest {
+export interface FilterRequest extends Search {
   readonly owner: JobOwner;
-  /** A CEL expression. */
-  readonly filter?: string | undefined;
-  /** Gives the filter the decoded keys and values. The read returns the stored ones. */
-  readonly decoder?: FilterDecoder | undefined;
+  /** Gives the search the decoded keys and values. The read returns the stored ones. */
+  readonly decoder?: SearchDecoder | undefined;
 }
 
 /** One job. Copying it to the thread blocks the event loop. */
@@ -43,24 +44,27 @@ export class Filters {
   }
 
   /**
-   * Says which records match, or undefined if the request has no filter. Rejects with
+   * Says which records match, or undefined if the request is no search. Rejects with
    * INVALID_REQUEST for an invalid or too costly filter, also if there are no records.
    */
   async match(
-    { decoder, filter, owner }: FilterRequest,
+    request: FilterRequest,
     stored: readonly RawRecord[],
-  ): Promise<readonly boolean[] | undefined> {
-    if (filter === undefined) return undefined;
-    const records = (await decoder?.forFilter(filter, stored)) ?? stored;
-    const matches: boolean[] = [];
-    do {
-      if (this.#turns.isSpent) await this.#turns.next("small");
-      const job = { expression: filter, records: chunkOf(records, matches.length) };
-      const answer = await this.#thread.run(job, owner);
-      if ("invalid" in answer) throw refusal(`is not valid: ${answer.invalid}`);
-      matches.push(...answer.matches);
-    } while (matches.length < records.length);
-    return matches;
+  ): Promise<readonly Verdict[] | undefined> {
+    if (!isSearch(request)) return undefined;
+    const { decoder, filter: expression = "", owner } = request;
+    const evaluate = async (records: readonly RawRecord[], inputAt: InputAt) => {
+      const verdicts: Verdict[] = [];
+      do {
+        if (this.#turns.isSpent) await this.#turns.next("small");
+        const job = { expression, records: chunkOf(records, verdicts.length, inputAt) };
+        const answer = await this.#thread.run(job, owner);
+        if ("invalid" in answer) throw refusal(`is not valid: ${answer.invalid}`);
+        verdicts.push(...answer.matches);
+      } while (verdicts.length < records.length);
+      return verdicts;
+    };
+    return await searchRecords(request, stored, { decoder, evaluate });
   }
 
   close(): void {
@@ -68,25 +72,22 @@ export class Filters {
   }
 }
 
-function chunkOf(records: readonly RawRecord[], start: number): readonly FilterInput[] {
+type InputAt = (index: number) => FilterInput;
+
+function chunkOf(
+  records: readonly RawRecord[],
+  start: number,
+  inputAt: InputAt,
+): readonly FilterInput[] {
   const chunk: FilterInput[] = [];
   for (let at = start, bytes = 0; at < records.length && bytes < CHUNK_BYTES; at++) {
-    const record = records[at] as RawRecord;
-    chunk.push(inputOf(record));
-    bytes += bytesOf(record);
+    const input = inputAt(at);
+    chunk.push(input);
+    // Decoded text can be far longer than the stored bytes.
+    const textLength = (input.key?.length ?? 0) + (input.value?.length ?? 0);
+    bytes += Math.max(bytesOf(records[at] as RawRecord), textLength);
   }
   return chunk;
-}
-
-function inputOf({ headers, key, offset, partition, timestamp, value }: RawRecord): FilterInput {
-  return {
-    partition,
-    offset,
-    timestamp,
-    key: key?.toString() ?? null,
-    value: value?.toString() ?? null,
-    headers: headers.map((header) => [header.key, header.value?.toString() ?? null]),
-  };
 }
 
 function refusal(reason: string): OttlaError {

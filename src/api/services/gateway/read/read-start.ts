@@ -1,5 +1,5 @@
 /** Turns the start of a read into an offset for each partition. */
-import type { Consumer } from "../../../../client/index.ts";
+import type { Consumer, TopicPartition } from "../../../../client/index.ts";
 import type { TopicImage } from "../../../../core/metadata/image.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { FilterRequest } from "../filters/filters.ts";
@@ -25,10 +25,13 @@ export interface ReadRequest extends SourceOptions, FilterRequest {
   readonly start: ReadStart;
   /** Whether the client looks at `gaps`. Otherwise a gap fails the read. */
   readonly allowGaps?: boolean | undefined;
+  /** Whether the client looks at `heldBack`, which takes further requests to find. */
+  readonly wantsHeldBack?: boolean | undefined;
 }
 
 export interface PartitionStart {
   readonly partition: number;
+  /** Backwards, a read with `sinceMs` ends at the first record that is not too early. */
   readonly logStart: number;
   /** The high watermark, or the last stable offset for a read of committed records. */
   readonly end: number;
@@ -55,7 +58,10 @@ export async function resolveStart(
   request: ReadRequest,
   order: Order,
 ): Promise<ResolvedStart> {
-  const { caller, start } = request;
+  const { caller, sinceMs } = request;
+  const skipsEarly =
+    order === "oldest" && request.start.type === "beginning" && sinceMs !== undefined;
+  const start: ReadStart = skipsEarly ? { type: "time", timestampMs: sinceMs } : request.start;
   const topic = await gateway.topic(caller, request.topic);
   const earlier = start.type === "cursor" ? start.cursor : undefined;
   if (earlier !== undefined) checkSameTopic(topic, earlier);
@@ -79,16 +85,23 @@ export async function resolveStart(
   }
   const inclusive = order === "newest" ? 1 : 0;
   const timestampMs = start.type === "time" ? start.timestampMs + inclusive : undefined;
-  const [starts, ends, times] = await Promise.all([
+  const offsetsAt = (ms: number | undefined) =>
+    ms === undefined
+      ? undefined
+      : consumer.offsetsForTimes(led.map((each) => ({ ...each, timestampMs: ms })));
+  // The ends come first. A time without a record stands for the end, which must not pass a new record.
+  const [starts, ends] = await Promise.all([
     consumer.beginningOffsets(led),
     consumer.endOffsets(led),
-    timestampMs === undefined
-      ? []
-      : consumer.offsetsForTimes(led.map((each) => ({ ...each, timestampMs }))),
+  ]);
+  const [times, floors] = await Promise.all([
+    offsetsAt(timestampMs),
+    offsetsAt(order === "newest" ? sinceMs : undefined),
   ]);
   const available = led.map(({ partition }, index): PartitionStart => {
-    const logStart = starts[index]?.offset ?? 0;
     const end = ends[index]?.offset ?? 0;
+    const floor = floors === undefined ? 0 : (floors[index]?.offset ?? end);
+    const logStart = Math.max(starts[index]?.offset ?? 0, floor);
     const within = (offset: number) => Math.max(logStart, Math.min(end, offset));
     const at = (position: number) => ({ partition, logStart, end, position });
     switch (start.type) {
@@ -97,7 +110,7 @@ export async function resolveStart(
       case "offset":
         return at(within(start.offset + inclusive));
       case "time":
-        return at(within(times[index]?.offset ?? end));
+        return at(within(times?.[index]?.offset ?? end));
       case "cursor": {
         const position = positions.get(partition) ?? undefined;
         if (order === "newest") return at(within(position ?? end));
@@ -119,6 +132,22 @@ export async function resolveStart(
   for (const { partition, position } of available) positions.set(partition, position);
   const cursor = { topicId: historyOf(topic), order, wholeTopic, positions, lacksStarts };
   return { available, gaps, cursor };
+}
+
+/** The partitions of a read that have a leader, or none if it is not to report what is held back. */
+export function watchedPartitions(
+  topic: TopicImage,
+  request: ReadRequest,
+): readonly TopicPartition[] {
+  const { isolation, partitions, start, wantsHeldBack } = request;
+  if (wantsHeldBack !== true || isolation !== "read_committed") return [];
+  const cursor = start.type === "cursor" ? start.cursor : undefined;
+  const named =
+    cursor === undefined ? partitions : cursor.wholeTopic ? undefined : cursor.positions.keys();
+  if (cursor !== undefined) checkSameTopic(topic, cursor);
+  return checkedPartitions(topic, named ?? topic.partitions.keys())
+    .filter((partition) => (topic.partitions[partition]?.leader ?? -1) >= 0)
+    .map((partition) => ({ topic: topic.name, partition }));
 }
 
 /** Whether the read covers the whole log, so that a partition can join it later. */

@@ -6,12 +6,15 @@
 import type { RawRecord } from "../../../../client/index.ts";
 import { Heap } from "../../../../core/base/heap.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
+import type { HeldBack, Unchecked } from "../../../../core/record/search-notes.ts";
+import { checkTimes, isSearch, tally, type Verdict } from "../filters/search.ts";
 import type { Gateway } from "../gateway.ts";
 import { GATEWAY_LIMITS } from "../limits.ts";
 import { bytesOf } from "../record-bytes.ts";
 import { BatchSource } from "./batch-source.ts";
 import type { Cursor, Order } from "./cursor.ts";
 import type { Gap } from "./gaps.ts";
+import { findHeldBack } from "./held-back.ts";
 import { type Range, type RangeRead, readRanges } from "./ranges.ts";
 import {
   checkSameTopic,
@@ -19,6 +22,7 @@ import {
   type ReadRequest,
   type ResolvedStart,
   resolveStart,
+  watchedPartitions,
 } from "./read-start.ts";
 
 export interface PageRequest extends ReadRequest {
@@ -33,13 +37,19 @@ export interface Page {
   /** Whether all partitions are known to have no further record in this order. */
   readonly done: boolean;
   readonly scanned: number;
+  /** The offsets that are left to scan, in the partitions that have a leader. */
+  readonly remaining: number;
+  readonly unchecked: Unchecked | null;
+  readonly heldBack: readonly HeldBack[];
   readonly unavailablePartitions: readonly number[];
   /** They lie before the records. */
   readonly gaps: readonly Gap[];
 }
 
+type ScannedPage = Omit<Page, "heldBack">;
+
 interface Scan {
-  readonly page: Page;
+  readonly page: ScannedPage;
   /** Where the page began. */
   readonly first: Cursor;
   /** Whether the partitions that have a leader are read to their end. */
@@ -57,9 +67,21 @@ const OVERTAKEN_ATTEMPTS_COUNT = 3;
 
 /** Rejects with LEADER_NOT_AVAILABLE if a cursor has only leaderless partitions left to read. */
 export async function readPage(gateway: Gateway, request: PageRequest): Promise<Page> {
-  const { start, topic } = request;
-  await gateway.topic(request.caller, topic);
+  const { caller, signal } = request;
+  const topic = await gateway.topic(caller, request.topic);
+  checkTimes(request, "until");
   await gateway.filters.match(request, []);
+  const watched = watchedPartitions(topic, request);
+  const call = { signal, timeoutMs: GATEWAY_LIMITS.leaderWaitMs };
+  const heldBack =
+    watched.length === 0
+      ? []
+      : await gateway.withAdmin(caller, (admin) => findHeldBack(admin, watched, call));
+  return { ...(await scanPage(gateway, request)), heldBack };
+}
+
+async function scanPage(gateway: Gateway, request: PageRequest): Promise<ScannedPage> {
+  const { start, topic } = request;
   if (start.type === "last") return await readLast(gateway, request, start.count);
   if (start.type !== "cursor") return (await scan(gateway, request)).page;
   const { isExhausted, page } = await scan(gateway, { ...request, order: start.cursor.order });
@@ -70,7 +92,11 @@ export async function readPage(gateway: Gateway, request: PageRequest): Promise<
 }
 
 /** Reads backwards. If one page does not hold the records, it finds their start and reads from there. */
-async function readLast(gateway: Gateway, request: PageRequest, count: number): Promise<Page> {
+async function readLast(
+  gateway: Gateway,
+  request: PageRequest,
+  count: number,
+): Promise<ScannedPage> {
   const { clock } = gateway.ports;
   const deadlineMs = clock.monotonicMs() + GATEWAY_LIMITS.lastMs;
   const backwards = { ...request, order: "newest", limit: Math.min(count, request.limit) } as const;
@@ -81,7 +107,7 @@ async function readLast(gateway: Gateway, request: PageRequest, count: number): 
     const { first, page } = step;
     const done = page.unavailablePartitions.length === 0;
     const cursor: Cursor = { ...first, order: "oldest", lacksStarts: true };
-    return { ...page, records: page.records.toReversed(), cursor, done };
+    return { ...page, records: page.records.toReversed(), cursor, done, remaining: 0 };
   }
   while (leftCount > 0 && !step.isExhausted) {
     if (clock.monotonicMs() >= deadlineMs) {
@@ -120,11 +146,11 @@ async function scan(gateway: Gateway, request: PageRequest): Promise<Scan> {
   });
 }
 
-type Match = (records: readonly RawRecord[]) => Promise<readonly boolean[] | undefined>;
+type Match = (records: readonly RawRecord[]) => Promise<readonly Verdict[] | undefined>;
 
 interface Entry {
   readonly record: RawRecord;
-  readonly matches: boolean;
+  readonly matches: Verdict;
 }
 
 /** One partition's part of a merge. */
@@ -158,6 +184,11 @@ class PartitionWindow {
     return offset === undefined ? this.#edge : offset + (this.#forward ? 0 : 1);
   }
 
+  get remaining(): number {
+    const { end, logStart } = this.#start;
+    return Math.max(0, this.#forward ? end - this.position : this.position - logStart);
+  }
+
   get hasMoved(): boolean {
     return this.position !== this.#start.position;
   }
@@ -170,7 +201,7 @@ class PartitionWindow {
     return { ...common, keep: "newest", from, to: this.#edge };
   }
 
-  fill(read: RangeRead, matches: readonly boolean[] | undefined): void {
+  fill(read: RangeRead, matches: readonly Verdict[] | undefined): void {
     const { records } = read;
     this.entries = records.map((record, index) => ({ record, matches: matches?.[index] ?? true }));
     if (this.#forward) this.entries.reverse();
@@ -204,10 +235,10 @@ class Merge {
     this.#source = source;
     this.#match = match;
     this.#request = request;
-    const { filter, limit, order } = request;
-    const wanted = filter === undefined ? 2 * limit : WINDOWS.count;
+    const { limit, order } = request;
+    const wanted = isSearch(request) ? WINDOWS.count : 2 * limit;
     const share = Math.ceil(Math.min(wanted, WINDOWS.count) / available.length) + 1;
-    const size = Math.min(share, WINDOW_COUNT, filter === undefined ? limit + 1 : share);
+    const size = Math.min(share, WINDOW_COUNT, isSearch(request) ? share : limit + 1);
     this.#windows = available.map((start) => new PartitionWindow(start, order, size));
     const sign = order === "oldest" ? 1 : -1;
     const timeOf = (window: PartitionWindow) => window.entries.at(-1)?.record.timestamp ?? 0;
@@ -225,6 +256,7 @@ class Merge {
     const records: RawRecord[] = [];
     let bytes = 0;
     let scanned = 0;
+    let unchecked: Unchecked | null = null;
     let starved = this.#windows.filter((window) => window.needsLoad);
     while (records.length < this.#request.limit && bytes < pageBytes && scanned < scanCount) {
       // A partition without loaded records may hold the next one, so the merge must wait for it.
@@ -244,7 +276,8 @@ class Merge {
       scanned++;
       const sizeBytes = bytesOf(entry.record);
       this.#windowBytes -= sizeBytes;
-      if (!entry.matches) continue;
+      unchecked = tally(unchecked, entry.record, entry.matches);
+      if (entry.matches !== true) continue;
       records.push(entry.record);
       bytes += sizeBytes;
     }
@@ -258,7 +291,18 @@ class Merge {
     const isExhausted = this.#windows.every((each) => each.entries.length === 0 && !each.needsLoad);
     const done = isExhausted && unavailable.size === 0;
     const cursor = { ...first, positions };
-    const page = { records, cursor, done, scanned, unavailablePartitions: [...unavailable], gaps };
+    const remaining = this.#windows.reduce((sum, window) => sum + window.remaining, 0);
+    const unavailablePartitions = [...unavailable];
+    const page = {
+      records,
+      cursor,
+      done,
+      scanned,
+      remaining,
+      unchecked,
+      unavailablePartitions,
+      gaps,
+    };
     return { page, first, isExhausted };
   }
 

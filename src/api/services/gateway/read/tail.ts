@@ -1,11 +1,14 @@
 /** Follows a topic through the gateway, independent of the client's protocol. */
 import type { Assignment, RawRecord } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
+import type { HeldBack, Unchecked } from "../../../../core/record/search-notes.ts";
+import { matching } from "../filters/search.ts";
 import type { Gateway } from "../gateway.ts";
 import { bytesOf } from "../record-bytes.ts";
 import { BatchSource } from "./batch-source.ts";
 import type { Cursor } from "./cursor.ts";
 import type { Gap } from "./gaps.ts";
+import { HeldBackWatch } from "./held-back.ts";
 import { readPage } from "./read.ts";
 import {
   checkedPartitions,
@@ -13,11 +16,15 @@ import {
   type ReadRequest,
   type ReadStart,
   resolveStart,
+  watchedPartitions,
 } from "./read-start.ts";
 
 export interface TailChunk {
   readonly records: readonly RawRecord[];
   readonly scanned: number;
+  readonly unchecked: Unchecked | null;
+  /** What is held back at present. It replaces the list of the previous chunk. */
+  readonly heldBack: readonly HeldBack[];
   /** Continues after these records. */
   readonly cursor: Cursor;
   /** They lie before the records. */
@@ -28,10 +35,11 @@ export interface TailChunk {
 const CHECK_MS = 500;
 /** Batches that arrive within this time are delivered together. */
 const COALESCE_MS = 10;
+const HELD_BACK_CHECK_MS = 2_000;
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Yields the first chunk as soon as the start is known, and then whenever the cursor has moved. It
+ * Yields the first chunk as soon as the start is known, and then whenever the cursor or `heldBack` has changed. It
  * fetches only as fast as chunks are taken. Throws ABORTED when the signal aborts.
  */
 export async function* tailRecords(
@@ -44,12 +52,19 @@ export async function* tailRecords(
       "the cursor is of a read with the newest records first, which a tail cannot continue";
     throw new OttlaError("INVALID_REQUEST", message, { field: "cursor" });
   }
+  if (request.untilMs !== undefined) {
+    const message =
+      "until is set, but a read that follows the topic has no end; leave one of them out";
+    throw new OttlaError("INVALID_REQUEST", message, { field: "until" });
+  }
   const startedMs = gateway.ports.clock.wallMs();
   await gateway.topic(caller, request.topic);
   await gateway.filters.match(request, []);
   const source = new BatchSource(gateway, request);
+  using held = watchHeldBack(gateway, request);
+  let heldBack = held.current;
   try {
-    let cursor = yield* firstChunk(gateway, source, request);
+    let cursor = yield* firstChunk(gateway, source, request, heldBack);
     const assign = () =>
       source.assign(
         [...cursor.positions].map(([partition, offset]) => {
@@ -63,16 +78,15 @@ export async function* tailRecords(
       checkSameTopic(topic, cursor);
       if (await source.takeOvertaken()) {
         const resumed = { ...request, start: { type: "cursor", cursor } } as const;
-        cursor = yield* firstChunk(gateway, source, resumed);
+        cursor = yield* firstChunk(gateway, source, resumed, heldBack);
         assign();
         continue;
       }
-      if (positions !== undefined) {
-        cursor = { ...cursor, positions };
-        const matches = await gateway.filters.match(request, scanned);
-        const records =
-          matches === undefined ? scanned : scanned.filter((_, index) => matches[index]);
-        yield { records, scanned: scanned.length, cursor, gaps: [] };
+      if (positions !== undefined || heldBack !== held.current) {
+        cursor = { ...cursor, positions: positions ?? cursor.positions };
+        heldBack = held.current;
+        const found = matching(scanned, await gateway.filters.match(request, scanned));
+        yield { ...found, scanned: scanned.length, cursor, gaps: [], heldBack };
         share.delivered();
       }
       if (cursor.wholeTopic && topic.partitions.length > cursor.positions.size) {
@@ -87,6 +101,33 @@ export async function* tailRecords(
   }
 }
 
+/** Checks in the background, so that a leader that does not answer delays no other partition. */
+function watchHeldBack(gateway: Gateway, request: ReadRequest) {
+  const { caller, signal } = request;
+  const watch = new HeldBackWatch();
+  let isChecking = false;
+  const check = async (): Promise<void> => {
+    const watched = watchedPartitions(await gateway.topic(caller, request.topic), request);
+    const call = { signal, timeoutMs: HELD_BACK_CHECK_MS };
+    const changed = await gateway.withAdmin(caller, (admin) => watch.check(admin, watched, call));
+    held.current = changed ?? held.current;
+  };
+  const tick = (): void => {
+    if (isChecking) return;
+    isChecking = true;
+    const done = (): void => {
+      isChecking = false;
+    };
+    // The next check tries again, and the tail itself reports a lasting failure.
+    check().then(done, done);
+  };
+  const timer = request.wantsHeldBack
+    ? gateway.ports.timers.every(HELD_BACK_CHECK_MS, tick)
+    : undefined;
+  const held = { current: [] as readonly HeldBack[], [Symbol.dispose]: () => timer?.cancel() };
+  return held;
+}
+
 /** Where a partition starts that had no leader when the read began. */
 function lateStart(start: ReadStart, startedMs: number): Assignment["offset"] {
   if (start.type === "time") return { timestampMs: start.timestampMs };
@@ -99,17 +140,24 @@ async function* firstChunk(
   gateway: Gateway,
   source: BatchSource,
   request: ReadRequest,
+  heldBack: readonly HeldBack[],
 ): AsyncGenerator<TailChunk, Cursor> {
   const { share, start } = request;
   const chunk =
     start.type === "last"
-      ? await readPage(gateway, { ...request, order: "oldest", limit: start.count })
+      ? await readPage(gateway, {
+          ...request,
+          order: "oldest",
+          limit: start.count,
+          wantsHeldBack: false,
+        })
       : {
           records: [],
           scanned: 0,
+          unchecked: null,
           ...(await resolveStart(gateway, source.consumer, request, "oldest")),
         };
-  yield chunk;
+  yield { ...chunk, heldBack };
   share.delivered();
   return chunk.cursor;
 }

@@ -126,7 +126,8 @@ describe("a filter", () => {
     ['value.total > 10 && "x" in value.tags', true],
     ['key == "a" && headers.source == "web" && offset == 7', true],
     ['text.contains("total")', true],
-    ["value.missing == 1", false],
+    ["value.missing == 1", "the filter failed: No such key: missing"],
+    ["value.total", "the filter gave neither true nor false"],
     ["value == null", false],
     ["has(value.constructor)", false],
   ])("%s is %s", (expression, expected) => {

@@ -1,0 +1,185 @@
+/**
+ * Decides which records a search selects, for the gateway and for `ottla consume`. A search reads every
+ * partition and runs to the end of each: a producer may put any key into any partition, with any timestamp.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { parse } from "lossless-json";
+import type { RawRecord } from "../../../../client/index.ts";
+import { OttlaError } from "../../../../core/model/errors.ts";
+import { addUnchecked, type Unchecked } from "../../../../core/record/search-notes.ts";
+
+export interface Search {
+  /** Bytes match the stored key. Text matches the stored key, or the decoded one. */
+  readonly key?: Uint8Array | string | undefined;
+  /** The lowest timestamp that matches. */
+  readonly sinceMs?: number | undefined;
+  /** The lowest timestamp that is too late. */
+  readonly untilMs?: number | undefined;
+  /** A CEL expression. */
+  readonly filter?: string | undefined;
+}
+
+/** Whether a record matches, or why that cannot be told. */
+export type Verdict = boolean | string;
+
+export type Part = "key" | "value";
+
+/** JSON text, or why there is none. Undefined for a part that names no schema. */
+export type Decoded =
+  { readonly json?: string | undefined; readonly error?: string | undefined } | undefined;
+
+export interface SearchDecoder {
+  /** Rejects if another attempt may succeed, as when the registry does not answer. */
+  forSearch(records: readonly RawRecord[], part: Part): Promise<readonly Decoded[]>;
+}
+
+/** A record as a filter sees it. */
+export interface FilterInput {
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly headers: readonly (readonly [string, string | null])[];
+}
+
+export interface SearchTools {
+  readonly decoder: SearchDecoder | undefined;
+  /** Runs the filter on `inputAt(0)`, `inputAt(1)` and so on, one for each record. */
+  readonly evaluate: (
+    records: readonly RawRecord[],
+    inputAt: (index: number) => FilterInput,
+  ) => Promise<readonly Verdict[]>;
+}
+
+export function isSearch({ filter, key, sinceMs, untilMs }: Search): boolean {
+  return (key ?? filter ?? sinceMs ?? untilMs) !== undefined;
+}
+
+/** Throws INVALID_REQUEST if no timestamp can match. `field` names the end time. */
+export function checkTimes({ sinceMs, untilMs }: Search, field: string): void {
+  if (sinceMs === undefined || untilMs === undefined || sinceMs < untilMs) return;
+  const shown = (ms: number): string => new Date(ms).toJSON() ?? String(ms);
+  const message = `${field} is ${shown(untilMs)}; expected a time after the start, ${shown(sinceMs)}`;
+  throw new OttlaError("INVALID_REQUEST", message, { field });
+}
+
+/** Throws INVALID_REQUEST for text that is not base64. */
+export function searchKey(text: string, encoding: "text" | "base64", field: string): Search["key"] {
+  if (encoding === "text") return text;
+  try {
+    // A `+` in a URL arrives as a space unless the client escaped it.
+    return Buffer.from(atob(text.replaceAll(" ", "+")), "latin1");
+  } catch {
+    const message = `${field} is ${JSON.stringify(text)}; expected base64, such as /wA=`;
+    throw new OttlaError("INVALID_REQUEST", message, { field });
+  }
+}
+
+/** Each test sees only the records that the cheaper ones have left. */
+export async function searchRecords(
+  { filter, key, sinceMs = -Infinity, untilMs = Infinity }: Search,
+  records: readonly RawRecord[],
+  tools: SearchTools,
+): Promise<readonly Verdict[]> {
+  const verdicts = records.map(
+    ({ timestamp }): Verdict => timestamp >= sinceMs && timestamp < untilMs,
+  );
+  const narrow = async (test: (left: readonly RawRecord[]) => Promise<readonly Verdict[]>) => {
+    const results = await test(records.filter((_, index) => verdicts[index] === true));
+    for (let index = 0, at = 0; index < verdicts.length; index++) {
+      if (verdicts[index] === true) verdicts[index] = results[at++] as Verdict;
+    }
+  };
+  if (key !== undefined) await narrow((left) => byKey(key, left, tools));
+  if (filter !== undefined) await narrow((left) => byFilter(filter, left, tools));
+  return verdicts;
+}
+
+/** Adds a record to the tally, if its verdict is a reason. */
+export function tally(
+  earlier: Unchecked | null,
+  { offset, partition }: RawRecord,
+  verdict: Verdict,
+): Unchecked | null {
+  if (typeof verdict !== "string") return earlier;
+  return addUnchecked(earlier, { count: 1, partition, offset, reason: verdict });
+}
+
+/** The records that match, and the tally of those that could not be checked. */
+export function matching<Record extends RawRecord>(
+  all: readonly Record[],
+  verdicts: readonly Verdict[] | undefined,
+): { readonly records: readonly Record[]; readonly unchecked: Unchecked | null } {
+  if (verdicts === undefined) return { records: all, unchecked: null };
+  let unchecked: Unchecked | null = null;
+  const records = all.filter((record, index) => {
+    unchecked = tally(unchecked, record, verdicts[index] as Verdict);
+    return verdicts[index] === true;
+  });
+  return { records, unchecked };
+}
+
+async function byKey(
+  wanted: Uint8Array | string,
+  records: readonly RawRecord[],
+  { decoder }: SearchTools,
+): Promise<readonly Verdict[]> {
+  const bytes = Buffer.from(wanted);
+  const isStored = ({ key }: RawRecord): boolean =>
+    key?.length === bytes.length && key.equals(bytes);
+  if (typeof wanted !== "string") return records.map(isStored);
+  const decoded = await decoder?.forSearch(records, "key");
+  // An object matches whatever its spacing and the order of its fields.
+  const structure = structureOf(wanted);
+  return records.map((record, index) => {
+    if (isStored(record)) return true;
+    const { error, json } = decoded?.[index] ?? {};
+    if (json === undefined) return error === undefined ? false : undecodable("key", error);
+    if (json === wanted || keyText(json) === wanted) return true;
+    return structure !== undefined && isDeepStrictEqual(structureOf(json), structure);
+  });
+}
+
+async function byFilter(
+  filter: string,
+  records: readonly RawRecord[],
+  { decoder, evaluate }: SearchTools,
+): Promise<readonly Verdict[]> {
+  const keys = /key/.test(filter) ? await decoder?.forSearch(records, "key") : undefined;
+  const values = /value|text/.test(filter) ? await decoder?.forSearch(records, "value") : undefined;
+  const verdicts = await evaluate(records, (index) => {
+    const { headers, key, offset, partition, timestamp, value } = records[index] as RawRecord;
+    const keyJson = keys?.[index]?.json;
+    return {
+      partition,
+      offset,
+      timestamp,
+      key: keyJson === undefined ? (key?.toString() ?? null) : keyText(keyJson),
+      value: values?.[index]?.json ?? value?.toString() ?? null,
+      headers: headers.map((header) => [header.key, header.value?.toString() ?? null]),
+    };
+  });
+  // The filter saw the stored bytes of a part that could not be decoded, so its "no" proves nothing.
+  return verdicts.map((verdict, index) => {
+    if (verdict === true) return true;
+    const [ofKey, ofValue] = [keys?.[index]?.error, values?.[index]?.error];
+    if (ofValue !== undefined) return undecodable("value", ofValue);
+    return ofKey === undefined ? verdict : undecodable("key", ofKey);
+  });
+}
+
+const undecodable = (part: Part, why: string): string => `the ${part} cannot be decoded: ${why}`;
+
+/** A key is compared as text, so a string loses its quotes. */
+function keyText(json: string): string {
+  return json.startsWith('"') ? (JSON.parse(json) as string) : json;
+}
+
+function structureOf(text: string): unknown {
+  try {
+    return /^\s*[[{]/.test(text) ? parse(text) : undefined;
+  } catch {
+    return undefined;
+  }
+}

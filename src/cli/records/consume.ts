@@ -22,7 +22,9 @@ import { beforeReaderless, note, UsageError, write } from "../output.ts";
 import { registryOf, withRegistry } from "../schema/connection.ts";
 import type { RecordDecoder } from "../schema/record-codec.ts";
 import { BatchPrinter } from "./batch-printer.ts";
+import { HeldBackNotes } from "./consume-held-back.ts";
 import { consumeQueue, type QueueReading } from "./consume-queue.ts";
+import type { ConsumeSearch, SearchOptions } from "./consume-search.ts";
 import { reportMissingLeaders } from "./missing-leaders.ts";
 import {
   describeStart,
@@ -30,7 +32,6 @@ import {
   fromPosition,
   type PartitionRange,
   partitionRanges,
-  type UntilPosition,
   untilPosition,
 } from "./positions.ts";
 import { compileFormat, type PrintableRecord, TOKENS_HELP } from "./record-format.ts";
@@ -38,9 +39,7 @@ import { recordToJsonText } from "./record-json.ts";
 import { StopOffsets } from "./stop-offsets.ts";
 import { terminalJson } from "./terminal-text.ts";
 
-interface Options extends ClusterOptions, OutputOptions {
-  readonly from: FromPosition;
-  readonly until?: UntilPosition;
+interface Options extends ClusterOptions, OutputOptions, SearchOptions {
   readonly isolation: IsolationLevel;
   readonly clientRack?: string;
   readonly group?: string;
@@ -51,7 +50,6 @@ interface Options extends ClusterOptions, OutputOptions {
   readonly format: string;
   readonly raw?: boolean;
   readonly decode?: boolean;
-  readonly bytesLengthPrefix?: boolean;
 }
 
 /** Keeps `| head` from waiting for an unreachable coordinator. */
@@ -88,13 +86,33 @@ export function registerConsume(program: Command): void {
             "where to start: beginning (earliest), end (latest), an offset, -N for the last N of each partition, a relative time such as -1h, @milliseconds since 1970, or an ISO-8601 time (UTC by default); with --group or --queue, applies only to a new group",
           )
             .argParser((text) => fromPosition(text, Date.now()))
-            .default({ type: "end" }, "end, or beginning for a new group"),
+            .default(
+              { type: "end" },
+              "end, or beginning for a new group and for a search with an end",
+            ),
         )
         .addOption(new Option("--from-beginning", "the same as --from beginning").conflicts("from"))
         .option(
           "--until <position>",
           "exit before this position: end, an offset, now, a relative time such as -5m or +30s, @milliseconds, or an ISO-8601 time",
           (text) => untilPosition(text, Date.now()),
+        )
+        .addOption(
+          new Option(
+            "--key <key>",
+            "print only records with this key, as stored or as decoded by its schema",
+          ).conflicts(["group", "queue"]),
+        )
+        .addOption(
+          new Option("--key-encoding <encoding>", "base64 gives the stored bytes of --key")
+            .choices(["text", "base64"])
+            .default("text"),
+        )
+        .addOption(
+          new Option(
+            "--filter <expression>",
+            "print only records for which this CEL expression is true; it sees key, value, text, headers, partition, offset and timestamp",
+          ).conflicts(["group", "queue"]),
         )
         .addOption(
           new Option(
@@ -146,11 +164,16 @@ With --output json, each record is one JSON object per line, and --format is ign
 The members of a group share its partitions and resume from its committed offsets. With
 --exit-at-end, a member exits when it has read its partitions up to their end offsets at startup.
 
+Timestamps can be out of order, so --until with a time reads each partition to its end, and prints
+the records before that time. A group stops at the first record that is not before it.
+
 Examples:
   $ ottla consume orders --from beginning --exit-at-end
   $ ottla consume orders --partition 2 --from 1000 --max-messages 10 --format '%o %k=%v\\n'
   $ ottla consume orders --from -10 --format '%d %k %h %v\\n'
   $ ottla consume orders --partition 0,2 --from -1h --until -30m
+  $ ottla consume orders --key alice --from -2d --until -1d
+  $ ottla consume orders --from beginning --until end --filter 'value.total > 100'
   $ ottla consume orders --from 2026-01-31T12:00:00Z --output json
   $ ottla consume orders --from beginning --decode
   $ ottla consume orders returns --group billing
@@ -163,9 +186,11 @@ Examples:
       options: Options & { readonly fromBeginning?: boolean },
       command: Command,
     ) => {
-      const isGroupDefault =
-        options.group !== undefined && command.getOptionValueSource("from") === "default";
-      const fromBeginning = options.fromBeginning === true || isGroupDefault;
+      const { exitAtEnd, filter, group, key, until } = options;
+      const isBoundedSearch = (key ?? filter) !== undefined && (exitAtEnd || until !== undefined);
+      const isDefault = command.getOptionValueSource("from") === "default";
+      const fromBeginning =
+        options.fromBeginning === true || (isDefault && (group !== undefined || isBoundedSearch));
       return consume(
         topics,
         fromBeginning ? { ...options, from: { type: "beginning" } } : options,
@@ -183,6 +208,7 @@ async function consume(
   // Check the format before connecting: an invalid format is a usage error.
   const print = printerOf(options);
   const autoOffsetReset = resetOf(topics, options);
+  const search = await searchOf(options, command);
   const decoder = await decoderOf(options, command);
   const partitions = await partitionsOf(topics, options);
   using _reporting = reportMissingLeaders(partitions, options);
@@ -226,15 +252,20 @@ async function consume(
   onStopSignals({ onStop });
   const stops = new StopOffsets(options);
   const printer = new BatchPrinter(print, write);
+  using heldBack = new HeldBackNotes(partitions, options);
+  const findEnds = async (): Promise<readonly PartitionOffset[]> => {
+    await heldBack.beforeEnds();
+    return await consumer.endOffsets(partitions);
+  };
   try {
     if (options.group === undefined) {
-      const assigned = assign(consumer, partitions, { from: options.from, stops });
+      const assigned = assign(consumer, partitions, { findEnds, from: options.from, stops });
       await whileOpen(fromLeaders(assigned, options), stop.signal);
     } else {
       // Otherwise the next member would wait for these partitions until the session times out.
       beforeReaderless(() => consumer.close({ timeoutMs: LEAVE_MS }));
       if (stops.needsEnds(Date.now())) {
-        const ends = fromLeaders(consumer.endOffsets(partitions), options);
+        const ends = fromLeaders(findEnds(), options);
         stops.setEnds(await whileOpen(ends, stop.signal));
       }
       // A partition that was parked at its end may come back at an earlier offset.
@@ -248,13 +279,15 @@ async function consume(
       note(describeStart(starts, { ...options, follows: !stops.isBounded }));
     }
     await whileOpen(
-      pump(consumer, { decoder, options, partitions, printer, stop, stops }),
+      pump(consumer, { decoder, findEnds, options, printer, search, stop, stops }),
       late.signal,
     );
   } catch (thrown) {
     // Ctrl-C is the normal way to stop consuming.
     if (!(stop.signal.aborted && toOttlaError(thrown).code === "ABORTED")) throw thrown;
   } finally {
+    // The pump aborts `stop` when every partition is at its end.
+    search?.summarize(partitions.length, stop.signal.aborted && !isInterrupted);
     if (isInterrupted) {
       if (options.group !== undefined) await commitPartial(consumer, printer.partial);
       await consumer.close({ timeoutMs: INTERRUPTED_MS });
@@ -298,16 +331,17 @@ function resetOf(
 async function assign(
   consumer: Consumer,
   partitions: readonly TopicPartition[],
-  { from, stops }: { readonly from: FromPosition; readonly stops: StopOffsets },
+  { findEnds, from, stops }: Pick<Pumping, "findEnds" | "stops"> & { readonly from: FromPosition },
 ): Promise<void> {
   const needsEnds = stops.needsEnds(Date.now());
   // One lookup serves both ends of the range, so that `--from -10 --exit-at-end` prints 10 records.
-  const ends = needsEnds || from.type === "last" ? await consumer.endOffsets(partitions) : [];
-  if (needsEnds) stops.setEnds(ends);
+  const stopEnds = needsEnds ? await findEnds() : undefined;
+  if (stopEnds !== undefined) stops.setEnds(stopEnds);
   if (from.type !== "last") {
     await consumer.assign(partitions.map((each) => ({ ...each, offset: offsetOf(from) })));
     return;
   }
+  const ends = stopEnds ?? (await consumer.endOffsets(partitions));
   const beginnings = await consumer.beginningOffsets(partitions);
   const firsts = new Map(beginnings.map((each) => [keyOf(each), each.offset]));
   await consumer.assign(
@@ -354,8 +388,9 @@ async function whileOpen<Result>(work: Promise<Result>, signal: AbortSignal): Pr
 interface Pumping {
   readonly decoder: RecordDecoder | undefined;
   readonly options: Options;
-  readonly partitions: readonly TopicPartition[];
+  readonly findEnds: () => Promise<readonly PartitionOffset[]>;
   readonly printer: BatchPrinter;
+  readonly search: ConsumeSearch | undefined;
   readonly stop: AbortController;
   readonly stops: StopOffsets;
 }
@@ -367,7 +402,7 @@ const END_POLL_MS = 100;
  * printed records only.
  */
 async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
-  const { decoder, options, partitions, printer, stop, stops } = pumping;
+  const { decoder, findEnds, options, printer, search, stop, stops } = pumping;
   let left = options.maxMessages ?? Number.POSITIVE_INFINITY;
   // While a batch is being printed, the position is already past it.
   let isPrinting = false;
@@ -382,7 +417,8 @@ async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
     for await (const batch of consumer.batches({ signal: stop.signal })) {
       const { messages, partition, topic } = batch;
       isPrinting = true;
-      const printed = messages.slice(0, Math.min(left, stops.countBefore(batch)));
+      const passed = messages.slice(0, stops.countBefore(batch));
+      const printed = (await search?.select(passed, left)) ?? passed.slice(0, left);
       await printer.print(decoder === undefined ? printed : await decoder.decode(printed));
       left -= printed.length;
       if (left === 0) {
@@ -390,7 +426,7 @@ async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
         if (options.group !== undefined) await consumer.commit([{ topic, partition, offset }]);
         return;
       }
-      const unprinted = messages[printed.length];
+      const unprinted = messages[passed.length];
       if (unprinted !== undefined) park(consumer, { topic, partition, offset: unprinted.offset });
       isPrinting = false;
       if (stops.isReached(batch, (messages.at(-1)?.offset ?? 0) + 1)) stopIfDone();
@@ -403,7 +439,7 @@ async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
   const watch = async (): Promise<void> => {
     while (!isOver && !stop.signal.aborted) {
       if (stops.needsEnds(Date.now())) {
-        stops.setEnds(await fromLeaders(consumer.endOffsets(partitions), options));
+        stops.setEnds(await fromLeaders(findEnds(), options));
       }
       stopIfDone();
       await sleep(END_POLL_MS);
@@ -455,6 +491,15 @@ function offsetOf(from: StartPosition) {
     default:
       return from.type;
   }
+}
+
+/** The import is lazy so that other reads do not load the evaluator of filters. */
+async function searchOf(options: Options, command: Command): Promise<ConsumeSearch | undefined> {
+  const { filter, group, key, until } = options;
+  const hasEndTime = until?.type === "timestamp" && group === undefined;
+  if (key === undefined && filter === undefined && !hasEndTime) return undefined;
+  const { ConsumeSearch } = await import("./consume-search.ts");
+  return new ConsumeSearch(options, command);
 }
 
 async function decoderOf(options: Options, command: Command): Promise<RecordDecoder | undefined> {

@@ -40,7 +40,9 @@ function positionOf(text: string, nowMs: number): StartPosition | undefined {
     return { type: "timestamp", timestampMs };
   }
   try {
-    return startPosition(text);
+    const position = startPosition(text);
+    if (position.type !== "timestamp") return position;
+    return { ...position, timestampMs: Math.max(0, position.timestampMs) };
   } catch (thrown) {
     if (thrown instanceof InvalidArgumentError) return undefined;
     throw thrown;

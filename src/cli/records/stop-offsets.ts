@@ -23,13 +23,17 @@ export class StopOffsets {
 
   constructor({
     exitAtEnd,
+    group,
     until,
-  }: { readonly exitAtEnd: boolean; readonly until?: UntilPosition }) {
+  }: { readonly exitAtEnd: boolean; readonly group?: string; readonly until?: UntilPosition }) {
     this.isBounded = exitAtEnd || until !== undefined;
     this.#untilOffset = until?.type === "offset" ? until.offset : NEVER;
-    this.#untilMs = until?.type === "timestamp" ? until.timestampMs : NEVER;
+    const untilMs = until?.type === "timestamp" ? until.timestampMs : NEVER;
+    // An earlier timestamp can follow a later one, so the read goes on. A group must stop, because it
+    // would commit past the records that it skips.
+    this.#untilMs = group === undefined ? NEVER : untilMs;
     // An idle partition never delivers a record after the time, so it ends where it is at that time.
-    this.#endsDueMs = exitAtEnd || until?.type === "end" ? 0 : this.#untilMs;
+    this.#endsDueMs = exitAtEnd || until?.type === "end" ? 0 : untilMs;
   }
 
   needsEnds(nowMs: number): boolean {

@@ -8,8 +8,9 @@ import { Notice } from "../../ui/status.tsx";
 const EXAMPLES = {
   "By word": <code>alice</code>,
   "By phrase": <code>"retry (2 of 3)"</code>,
-  "By key": <code>key == "alice"</code>,
+  "By a part of the key": <code>key.startsWith("eu-")</code>,
   "By JSON field": <code>{'value.total > 100 && value.status == "paid"'}</code>,
+  "By an optional field": <code>{"has(value.coupon) && value.coupon == 10"}</code>,
   "By header": <code>headers.source == "web"</code>,
   "By position": <code>{"partition == 2 && offset >= 1000"}</code>,
 };

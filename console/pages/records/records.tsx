@@ -4,7 +4,8 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { ottla } from "../../lib/cluster.ts";
 import type { Topic } from "../../lib/contract.ts";
-import { count, number } from "../../lib/format.ts";
+import { count, number, printable } from "../../lib/format.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { hrefWith, param } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
@@ -14,15 +15,15 @@ import { Empty, Loading } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import { takesWrites } from "../topics/mirror.tsx";
 import { Export } from "./export.tsx";
-import { Gaps } from "./gaps.tsx";
 import { Import } from "./import.tsx";
+import { Omissions } from "./omissions.tsx";
 import { Produce } from "./produce.tsx";
 import { ReadFailure } from "./read-failure.tsx";
 import { OpenRecord } from "./record-detail.tsx";
 import { RecordTable } from "./record-table.tsx";
-import { consumeOptions, currentSelection, type Selection } from "./selection.ts";
+import { consumeOptions, currentSelection, isSearch, type Selection } from "./selection.ts";
 import { Toolbar } from "./toolbar.tsx";
-import { useRecords } from "./use-records.ts";
+import { type RecordList, useRecords } from "./use-records.ts";
 import { useTail } from "./use-tail.ts";
 
 interface ViewProps {
@@ -38,6 +39,7 @@ export function Records({ topic }: { topic: Topic }): VNode {
   // The tail shows new records by itself.
   const onWritten = selection.live ? () => {} : reload;
   const View = selection.live ? LiveView : PagedView;
+  const { isKnown, may } = useRights("topic", topic.name);
   const dialog = param("dialog");
   const shown = JSON.stringify(selection);
   return (
@@ -46,11 +48,14 @@ export function Records({ topic }: { topic: Topic }): VNode {
         <Card>
           <Toolbar topic={topic} selection={selection} reload={reload} />
           <View key={`${version} ${shown}`} topic={topic} selection={selection} reload={reload} />
+          {isKnown && takesWrites(topic) && !may("write") && (
+            <p class="card-footer">
+              You cannot produce or import. {needs("write", "topic", topic.name)}
+            </p>
+          )}
         </Card>
       </Needs>
-      {selection.filter === undefined && (
-        <Command line={ottla("consume", [topic.name], consumeOptions(selection))} />
-      )}
+      <Command line={ottla("consume", [topic.name], consumeOptions(selection))} />
       {dialog === "produce" && !topic.readOnly && (
         <Produce topic={topic.name} onWritten={onWritten} />
       )}
@@ -63,12 +68,12 @@ export function Records({ topic }: { topic: Topic }): VNode {
 function PagedView({ topic, selection, reload }: ViewProps): VNode {
   const list = useRecords(topic.name, selection);
   const { records, loading, error, done, unavailablePartitions: unavailable } = list;
-  const filtered = selection.filter !== undefined;
+  const filtered = isSearch(selection);
   let content: VNode;
   if (records.length > 0) content = <RecordTable records={records} />;
   else if (error) content = <ReadFailure error={error} retry={list.more} />;
   else if (loading) content = <Loading />;
-  else content = <NoRecords topic={topic} selection={selection} />;
+  else content = <NoRecords topic={topic} selection={selection} list={list} />;
   const further = filtered
     ? "Search further"
     : selection.from === "newest"
@@ -82,17 +87,18 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
           {unavailable.slice(0, 10).join(", ")}.
         </Notice>
       )}
-      <Gaps gaps={list.gaps} />
+      <Omissions of={list} />
       {content}
       {error && records.length > 0 && (
         <Notice tone="bad" alert>
-          {error.message}
+          {printable(error.message)}
         </Notice>
       )}
       <div class="card-footer">
         <span role="status">
           {count(records.length, "record")}
           {filtered && ` of ${number(list.scanned)} scanned`}
+          {filtered && list.remaining > 0 && `, up to ${number(list.remaining)} not searched yet`}
           {!done && param("sort") !== undefined && ", sorted among those loaded"}
         </span>
         {loading && filtered ? (
@@ -109,17 +115,23 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
   );
 }
 
-function NoRecords({ topic, selection }: Omit<ViewProps, "reload">): VNode {
-  if (
-    selection.filter === undefined &&
-    selection.partition === undefined &&
-    selection.at === undefined
-  ) {
+function NoRecords(props: Omit<ViewProps, "reload"> & { list: RecordList }): VNode {
+  const { topic, selection, list } = props;
+  const { may } = useRights("topic", topic.name);
+  const isWhole = list.done && list.heldBack.length === 0 && list.unchecked === null;
+  if (!isWhole) {
+    const title = isSearch(selection) ? "No match so far" : "No records so far";
+    return (
+      <Empty icon="search" tone="warn" title={title}>
+        Some records have not been {isSearch(selection) ? "checked" : "read"}.
+      </Empty>
+    );
+  }
+  if (!isSearch(selection) && selection.partition === undefined && selection.at === undefined) {
     if ((topic.records ?? 0) > 0) {
       return (
         <Empty icon="records" tone="neutral" title="No committed records">
-          Records of open or aborted transactions, and records that compaction removed, are not
-          shown.
+          Records of aborted transactions, and records that compaction removed, are not shown.
         </Empty>
       );
     }
@@ -129,15 +141,27 @@ function NoRecords({ topic, selection }: Omit<ViewProps, "reload">): VNode {
         title="No records yet"
         actions={
           takesWrites(topic) && (
-            <Button label="Produce the first record" href={hrefWith({ dialog: "produce" })} />
+            <Button
+              label="Produce the first record"
+              unavailable={may("write") ? undefined : needs("write", "topic", topic.name)}
+              href={hrefWith({ dialog: "produce" })}
+            />
           )
         }
       >
-        {takesWrites(topic) && "Write one here, or import a file."}
+        {takesWrites(topic) && may("write") && "Write one here, or import a file."}
       </Empty>
     );
   }
-  const all = hrefWith({ filter: null, partition: null, from: null, at: null });
+  const all = hrefWith({
+    filter: null,
+    key: null,
+    keyEncoding: null,
+    until: null,
+    partition: null,
+    from: null,
+    at: null,
+  });
   return (
     <Empty
       icon="search"
@@ -151,15 +175,42 @@ function NoRecords({ topic, selection }: Omit<ViewProps, "reload">): VNode {
 function LiveView({ topic, selection, reload }: ViewProps): VNode {
   const [held, setHeld] = useState(false);
   const paused = held || param("record") !== undefined;
-  const { records, gaps, received, perSecond, connected, error } = useTail(
-    topic.name,
-    selection,
-    paused,
-  );
+  const tail = useTail(topic.name, selection, paused);
+  const { records, received, perSecond, connected, setback, error } = tail;
   if (error) return <ReadFailure error={error} retry={reload} />;
   return (
     <>
-      <Gaps gaps={gaps} />
+      <div class="toolbar">
+        <Button
+          compact
+          icon={held ? "play" : "pause"}
+          label={held ? "Resume" : "Pause"}
+          onClick={() => setHeld(!held)}
+        />
+        {!connected || setback ? (
+          <Badge tone="warn" dot>
+            {setback ? "Retrying" : "Connecting"}
+          </Badge>
+        ) : paused ? (
+          <Badge dot>Paused</Badge>
+        ) : tail.heldBack.length > 0 ? (
+          <Badge tone="warn" dot>
+            Held back
+          </Badge>
+        ) : (
+          <Badge tone="good">
+            <span class="dot pulse" />
+            Live
+          </Badge>
+        )}
+        <span class="soft small">
+          {number(received)} received
+          {isSearch(selection) && ` of ${number(tail.scanned)} scanned`} · {number(perSecond)}/s
+          {received > records.length && ` · ${number(records.length)} shown`}
+        </span>
+      </div>
+      {setback && <Notice tone="warn">The tail is waiting: {printable(setback.message)}</Notice>}
+      <Omissions of={tail} />
       {records.length > 0 ? (
         <RecordTable records={records} />
       ) : (
@@ -167,32 +218,6 @@ function LiveView({ topic, selection, reload }: ViewProps): VNode {
           New records appear here as they are committed.
         </Empty>
       )}
-      <div class="card-footer">
-        <span class="row">
-          {!connected ? (
-            <Badge tone="warn" dot>
-              Connecting
-            </Badge>
-          ) : paused ? (
-            <Badge dot>Paused</Badge>
-          ) : (
-            <Badge tone="good">
-              <span class="dot pulse" />
-              Live
-            </Badge>
-          )}
-          <span>
-            {number(received)} received · {number(perSecond)}/s
-            {received > records.length && ` · ${number(records.length)} shown`}
-          </span>
-        </span>
-        <Button
-          compact
-          icon={held ? "play" : "pause"}
-          label={held ? "Resume" : "Pause"}
-          onClick={() => setHeld(!held)}
-        />
-      </div>
       <OpenRecord topic={topic} known={records} onWritten={() => {}} />
     </>
   );

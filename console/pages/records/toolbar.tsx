@@ -1,15 +1,15 @@
-/** Chooses the records to show: where to start, the partition and the filter. */
+/** Chooses the records to show: the start and the end, the partition, the key and the filter. */
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { Topic } from "../../lib/contract.ts";
-import { dateTime } from "../../lib/format.ts";
-import { useRights } from "../../lib/rights.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { hrefWith, navigate, type Query } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Select } from "../../ui/fields.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { takesWrites } from "../topics/mirror.tsx";
+import { instantOf, localTime } from "./local-time.ts";
 import { type Selection, STARTS, type Start } from "./selection.ts";
 
 /** With more partitions than this, the user types the number. */
@@ -17,11 +17,14 @@ const LISTED_PARTITIONS = 100;
 const DEFAULT_AGE_MS = 3_600_000;
 const FILTER_HELP =
   "Text to find in keys and values, or a CEL expression over key, value, text, headers, partition, offset and timestamp";
-
-function localTime(iso: string): string {
-  const ms = Date.parse(iso);
-  return Number.isNaN(ms) ? "" : dateTime(ms).slice(0, 19).replace(" ", "T");
-}
+const KEY_HELP = "The whole key, as stored or as decoded by its schema";
+const KEY_ENCODINGS = [
+  ["text", "as text"],
+  ["base64", "as base64"],
+] as const;
+const EPOCH = "1970-01-02T00:00";
+/** Without it, browsers take years of six digits. */
+const LAST_TIME = "9999-12-30T00:00";
 
 export function Toolbar(props: { topic: Topic; selection: Selection; reload: () => void }): VNode {
   const { topic, selection } = props;
@@ -29,28 +32,40 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
   const { may } = useRights("topic", topic.name);
   const [filter, setFilter] = useState(selection.filter ?? "");
   const [partition, setPartition] = useState(selection.partition ?? "");
-  const shownAt = from === "time" ? localTime(selection.at ?? "") : (selection.at ?? "");
+  const shownAt = from === "time" ? localTime(selection.at) : (selection.at ?? "");
   const [at, setAt] = useState(shownAt);
+  const [key, setKey] = useState(selection.key ?? "");
+  const shownUntil = localTime(selection.until);
+  const [until, setUntil] = useState(shownUntil);
   // The back button and links change the selection too.
   useLayoutEffect(() => {
     setFilter(selection.filter ?? "");
     setPartition(selection.partition ?? "");
     setAt(shownAt);
-  }, [selection.filter, selection.partition, shownAt]);
+    setKey(selection.key ?? "");
+    setUntil(shownUntil);
+  }, [selection.filter, selection.partition, selection.key, shownAt, shownUntil]);
   const show = (changes: Query): void => {
-    const position = from === "time" && at !== "" ? new Date(at).toISOString() : at;
+    const position = from === "time" ? instantOf(at, selection.at, "start") : at;
     navigate(
       hrefWith({
         filter: filter.trim() || null,
         partition: partition || null,
         at: position || null,
+        key: key || null,
+        keyEncoding: key !== "" && selection.keyEncoding,
+        until: instantOf(until, selection.until, "end"),
         record: null,
         ...changes,
       }),
     );
   };
   const chooseStart = (start: Start): void => {
-    const recent = new Date(Math.floor((Date.now() - DEFAULT_AGE_MS) / 1000) * 1000).toISOString();
+    const endMs = Math.min(
+      Date.now(),
+      Date.parse(instantOf(until, selection.until, "end") ?? "") || Infinity,
+    );
+    const recent = new Date(Math.floor((endMs - DEFAULT_AGE_MS) / 1000) * 1000).toISOString();
     show({
       from: start !== "newest" && start,
       at: start === "time" ? recent : start === "offset" && 0,
@@ -82,11 +97,28 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
           class="input"
           type="datetime-local"
           step={1}
+          min={EPOCH}
+          max={LAST_TIME}
           required
           aria-label="Time"
           value={at}
           onInput={(event) => setAt(event.currentTarget.value)}
         />
+      )}
+      {!live && (
+        <label class="row">
+          <span class="soft">Until</span>
+          <input
+            class="input"
+            style={{ width: "auto" }}
+            type="datetime-local"
+            step={1}
+            min={EPOCH}
+            max={LAST_TIME}
+            value={until}
+            onInput={(event) => setUntil(event.currentTarget.value)}
+          />
+        </label>
       )}
       {topic.partitions > LISTED_PARTITIONS ? (
         <input
@@ -114,7 +146,30 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
           onChange={(chosen) => show({ partition: chosen || null })}
         />
       )}
-      <div class="search filter">
+      <div class="search">
+        <Icon name="search" />
+        <input
+          class="input mono"
+          type="text"
+          aria-label="Find by key"
+          title={KEY_HELP}
+          placeholder="Key"
+          spellcheck={false}
+          autocapitalize="off"
+          value={key}
+          onInput={(event) => setKey(event.currentTarget.value)}
+        />
+      </div>
+      {key !== "" && (
+        <Select
+          bare
+          label="Read the key"
+          options={KEY_ENCODINGS}
+          value={selection.keyEncoding ?? "text"}
+          onChange={(chosen) => show({ keyEncoding: chosen !== "text" && chosen })}
+        />
+      )}
+      <div class="search filter" style={{ flexBasis: "18rem" }}>
         <Icon name="filter" />
         <input
           class="input mono"
@@ -133,11 +188,17 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
         icon="cluster"
         label="Live tail"
         pressed={live}
-        onClick={() => show({ live: !live, from: null, at: null })}
+        onClick={() => show({ live: !live, from: null, at: null, until: null })}
       />
       <Button iconOnly icon="download" label="Export" href={hrefWith({ dialog: "export" })} />
-      {takesWrites(topic) && may("write") && (
-        <Button iconOnly icon="upload" label="Import" href={hrefWith({ dialog: "import" })} />
+      {takesWrites(topic) && (
+        <Button
+          iconOnly
+          icon="upload"
+          label="Import"
+          unavailable={may("write") ? undefined : needs("write", "topic", topic.name)}
+          href={hrefWith({ dialog: "import" })}
+        />
       )}
     </form>
   );

@@ -1,18 +1,21 @@
 /** Reads a selection of records page by page. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { addUnchecked } from "../../../src/core/record/search-notes.ts";
 import { get, online, path, type RequestError } from "../../lib/api.ts";
-import type { Gap, RecordPage, TopicRecord } from "../../lib/contract.ts";
+import type { RecordPage, TopicRecord } from "../../lib/contract.ts";
+import type { Omitted } from "./omissions.tsx";
 import { type Selection, scopeOf, startOf } from "./selection.ts";
 
 const PAGE_COUNT = 100;
-/** A filter that matches little asks this often before it waits for the user. */
+/** A search that matches little asks this often before it waits for the user. */
 const MAX_REQUESTS = 20;
 
-interface Progress {
+interface Progress extends Omitted {
   readonly records: readonly TopicRecord[];
   readonly scanned: number;
   readonly unavailablePartitions: readonly number[];
-  readonly gaps: readonly Gap[];
+  /** The offsets that are left to scan. */
+  readonly remaining: number;
   readonly cursor?: string;
   readonly done: boolean;
   readonly loading: boolean;
@@ -28,7 +31,10 @@ const NOTHING: Progress = {
   records: [],
   scanned: 0,
   unavailablePartitions: [],
+  remaining: 0,
   gaps: [],
+  heldBack: [],
+  unchecked: null,
   done: false,
   loading: true,
 };
@@ -54,12 +60,19 @@ export function useRecords(topic: string, selection: Selection): RecordList {
         const records = [...state.records, ...page.records];
         const gaps = [...state.gaps, ...page.gaps];
         const loading = !page.done && records.length < wanted && requests < MAX_REQUESTS;
-        state = { ...page, records, gaps, loading, scanned: state.scanned + page.scanned };
+        const scanned = state.scanned + page.scanned;
+        const unchecked = addUnchecked(state.unchecked, page.unchecked ?? null);
+        // A list that runs backwards lacks what was held back at its first page.
+        const isBelow = selection.from === "newest" && state.cursor !== undefined;
+        const heldBack = (isBelow ? state : page).heldBack ?? [];
+        state = { ...page, records, gaps, loading, scanned, unchecked, heldBack };
       } catch (error) {
         // The list already names the partitions that it waits for.
+        const { code, field } = error as RequestError;
         const isKnown =
           state.unavailablePartitions.length > 0 &&
-          (error as RequestError).code === "LEADER_NOT_AVAILABLE";
+          code === "LEADER_NOT_AVAILABLE" &&
+          field !== "decode";
         state = { ...state, loading: false, error: isKnown ? undefined : (error as Error) };
       }
       if (signal.aborted) return;

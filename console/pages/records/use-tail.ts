@@ -1,11 +1,13 @@
 /** The live tail. It keeps the newest records and renders at a fixed pace, whatever their rate. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { addUnchecked } from "../../../src/core/record/search-notes.ts";
 import { path, RequestError, request } from "../../lib/api.ts";
-import type { ErrorResponse, Gap, TailEvent, TopicRecord } from "../../lib/contract.ts";
+import type { ErrorResponse, TailEvent, TopicRecord } from "../../lib/contract.ts";
 import { readEvents } from "../../lib/event-stream.ts";
 import { visible } from "../../lib/resource.ts";
 import { queryString } from "../../lib/router.ts";
-import { type Selection, scopeOf } from "./selection.ts";
+import type { Omitted } from "./omissions.tsx";
+import { isSearch, type Selection, scopeOf } from "./selection.ts";
 
 const KEPT_COUNT = 1000;
 const KEPT_BYTES = 32 * 1024 * 1024;
@@ -16,38 +18,41 @@ const RETRY_MS = 1000;
 /** The broker sends a comment every 15 s. */
 const SILENCE_MS = 40_000;
 
-export interface Tail {
+export interface Tail extends Omitted {
   /** Newest first. */
   readonly records: readonly TopicRecord[];
-  readonly gaps: readonly Gap[];
   readonly received: number;
+  readonly scanned: number;
   readonly perSecond: number;
   readonly connected: boolean;
+  /** The broker's reason for a failure that is being retried. */
+  readonly setback: RequestError | undefined;
   /** A failure that ended the tail. Other failures are retried from the last record received. */
   readonly error: Error | undefined;
 }
 
-interface Stream {
-  /** Oldest first. */
-  records: TopicRecord[];
-  gaps: readonly Gap[];
-  received: number;
-  connected: boolean;
+/** Its records are oldest first. */
+type Stream = { -readonly [Name in Exclude<keyof Tail, "perSecond">]: Tail[Name] } & {
   cursor?: string | undefined;
-  error?: Error;
-}
+};
+
+const NOTHING: Tail = {
+  records: [],
+  gaps: [],
+  heldBack: [],
+  unchecked: null,
+  received: 0,
+  scanned: 0,
+  perSecond: 0,
+  connected: false,
+  setback: undefined,
+  error: undefined,
+};
 
 /** While `paused`, records are still counted, but the list stays as it is. */
 export function useTail(topic: string, selection: Selection, paused: boolean): Tail {
-  const stream = useRef<Stream>({ records: [], gaps: [], received: 0, connected: false }).current;
-  const [tail, setTail] = useState<Tail>({
-    records: [],
-    gaps: [],
-    received: 0,
-    perSecond: 0,
-    connected: false,
-    error: undefined,
-  });
+  const stream = useRef<Stream>({ ...NOTHING }).current;
+  const [tail, setTail] = useState(NOTHING);
 
   // A hidden tab gives up its connection, because a browser opens only six to a host.
   useEffect(() => {
@@ -59,7 +64,7 @@ export function useTail(topic: string, selection: Selection, paused: boolean): T
   useEffect(() => {
     const counts: number[] = [];
     const timer = setInterval(() => {
-      const { gaps, received, connected, error } = stream;
+      const { received } = stream;
       if (received > 0 && counts.push(received) > RATE_WINDOW_MS / RENDER_EVERY_MS + 1)
         counts.shift();
       const perSecond =
@@ -68,7 +73,7 @@ export function useTail(topic: string, selection: Selection, paused: boolean): T
         const frozen = paused && old.records.length > 0;
         const same = frozen || old.records[0] === stream.records.at(-1);
         const records = same ? old.records : stream.records.toReversed();
-        return { records, gaps, received, perSecond, connected, error };
+        return { ...stream, records, perSecond };
       });
     }, RENDER_EVERY_MS);
     return () => clearInterval(timer);
@@ -88,6 +93,7 @@ async function follow(
       await readUntilClosed(topic, selection, stream, signal);
     } catch (error) {
       if (error instanceof RequestError && !error.retriable) stream.error = error;
+      else if (error instanceof RequestError && error.status !== 0) stream.setback = error;
     }
     if (signal.aborted) return;
     stream.connected = false;
@@ -107,8 +113,8 @@ async function readUntilClosed(
     clearTimeout(timer);
     timer = setTimeout(() => connection.abort(), SILENCE_MS);
   };
-  // With a filter, looking back for the last matches could scan the whole topic.
-  const start = selection.filter === undefined ? { last: INITIAL_COUNT } : {};
+  // In a search, looking back for the last matches could scan the whole topic.
+  const start = isSearch(selection) ? {} : { last: INITIAL_COUNT };
   const resume = stream.cursor === undefined ? {} : { "last-event-id": stream.cursor };
   try {
     expectBytes();
@@ -126,7 +132,18 @@ async function readUntilClosed(
         throw new RequestError(error.message, response.status, error.retriable, error.field);
       }
       if (event !== "records" || signal.aborted) continue;
-      const { gaps, records } = JSON.parse(data) as TailEvent;
+      const {
+        gaps,
+        heldBack = [],
+        records,
+        scanned,
+        unchecked = null,
+      } = JSON.parse(data) as TailEvent;
+      stream.heldBack = heldBack;
+      stream.unchecked = addUnchecked(stream.unchecked, unchecked);
+      stream.scanned += scanned;
+      // A connection starts with an empty event, also if it then fails at the same record again.
+      if (scanned > 0 || stream.setback?.field !== "decode") stream.setback = undefined;
       stream.gaps = stream.gaps.concat(gaps).slice(-KEPT_COUNT);
       stream.records = newest(stream.records.concat(records));
       stream.received += records.length;

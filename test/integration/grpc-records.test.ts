@@ -109,6 +109,33 @@ test("a record that the topic refuses fails alone in a stream", async () => {
   expect(valuesOf((await call("Read", { topic })).records)).toEqual(numbers(0, 5));
 });
 
+test("Read searches by key and time, and says what it has left out", async () => {
+  const nowMs = Date.now();
+  const rows = [
+    ["a", 1],
+    ["a", 9],
+    ["b", 2],
+    ["a", 2],
+    ["a", 0],
+  ] as const;
+  const records = rows.map(([key, ms], n) => {
+    return { key: Buffer.from(key), value: Buffer.from(`${n}`), timestamp: nowMs + ms };
+  });
+  const topic = await newTopic("searched", 1, records);
+  const search = { topic, key: Buffer.from("a"), since: nowMs + 1, until: nowMs + 3 };
+  const found = await call("Read", search);
+  expect(valuesOf(found.records)).toEqual([0, 3]);
+  expect(found.responses).toMatchObject([{ scanned: 5, remaining: 0 }]);
+  expect((await call("Read", { ...search, follow: true })).status).toMatch("INVALID_REQUEST");
+  await using holder = new Producer({ ...cluster.clientOptions, transactionalId: "holder" });
+  await holder.transaction(async (transaction) => {
+    await transaction.send({ topic, value: "open" });
+    expect((await call("Read", { topic, filter: "value.n > 1" })).responses).toMatchObject([
+      { unchecked: { count: 5 }, heldBack: [{ fromOffset: 5, transactionalId: "holder" }] },
+    ]);
+  });
+});
+
 test("deduplication ids are shared with the SDK, HTTP, the command and kafkajs", async () => {
   const topic = await newTopic("once", 1);
   const record = (n: number) => ({

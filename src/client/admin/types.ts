@@ -144,6 +144,8 @@ export interface BrokerDescription {
   readonly brokerEpoch: number;
   /** The levels of `metadata.version` that the broker supports. Absent if release 0.1.0 answered. */
   readonly metadataVersions?: { readonly min: number; readonly max: number };
+  /** Set if it may hold replicas of topics that the caller may not describe. */
+  readonly hasHiddenReplicas?: true;
 }
 
 export interface QuorumMember {
@@ -167,6 +169,7 @@ export interface ClusterProblem {
     | "disk-full"
     | "diverged-replicas"
     | "broker-fenced"
+    | "broker-silent"
     | "broker-shutting-down"
     | "broker-set-aside"
     | "broker-saturated"
@@ -188,7 +191,7 @@ export interface ClusterProblem {
   readonly sentence: string;
   /** Up to five of the affected topics. */
   readonly topics: readonly string[];
-  /** The broker that is set aside or saturated. */
+  /** The broker that is silent, set aside or saturated. */
   readonly brokerId?: BrokerId | undefined;
   /** Set aside: `disk`, `replication`, `response` or `unreachable`. Saturated: `commits` or `cpu`. */
   readonly cause?: string | undefined;

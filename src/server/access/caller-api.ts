@@ -275,6 +275,22 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
   }
 
   /**
+   * The brokers that may hold replicas of topics that the caller may not describe. A caller without
+   * Describe on the cluster does not learn whether such topics exist, and gets every broker.
+   */
+  brokersWithHiddenReplicas(): ReadonlySet<BrokerId> {
+    const view = this.#guard?.rights.view();
+    if (view === undefined) return new Set();
+    if (!this.allows("describe", "cluster")) return new Set(view.brokers.keys());
+    const ids = new Set<BrokerId>();
+    for (const { id, partitions } of this.#unguarded.image().topics.values()) {
+      if (view.topics.has(id)) continue;
+      for (const { replicas } of partitions) for (const each of replicas) ids.add(each);
+    }
+    return ids;
+  }
+
+  /**
    * The registered brokers, ordered by id. Without Describe on the cluster, each has only the
    * caller's listener.
    */

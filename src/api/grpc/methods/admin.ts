@@ -127,10 +127,13 @@ async function describeCluster(
     ({ brokerId = NONE, ...rest }) => ({ brokerId, ...rest }),
   );
   const image = broker.image();
+  const hiding = broker.brokersWithHiddenReplicas();
   return {
     clusterId: image.clusterId,
     controllerId: broker.controllerId(),
-    brokers: broker.describeBrokers().map(clusterBrokerMessage),
+    brokers: broker
+      .describeBrokers()
+      .map((each) => ({ ...clusterBrokerMessage(each), hasHiddenReplicas: hiding.has(each.id) })),
     quorum: quorum === undefined ? null : quorumMessage(quorum),
     health: problems && { problems },
     metadataVersion: image.metadataVersion,

@@ -219,6 +219,17 @@ export class Gateway {
     );
   }
 
+  /** Whether a broker answers in time. It needs no right, and a refusal is an answer. */
+  async answers(caller: Caller, id: BrokerId, timeoutMs: number): Promise<boolean> {
+    const address = this.#addressOf(caller, id);
+    if (address === undefined) return false;
+    const asked = this.#connect(caller, address).exchange("Ping", new Uint8Array(0), { timeoutMs });
+    return await asked.then(
+      () => true,
+      (thrown: unknown) => peerRefusal(thrown) !== undefined,
+    );
+  }
+
   async probeReplicas(
     caller: Caller,
     id: BrokerId,

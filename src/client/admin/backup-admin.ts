@@ -8,6 +8,7 @@ import type { CallOptions as Call } from "../cluster/transport.ts";
 import { optional, string } from "../shapes.ts";
 import { CALL, options } from "./arguments.ts";
 import type {
+  BackupStart,
   BackupStatus,
   BackupVerification,
   RestorePoint,
@@ -34,8 +35,11 @@ export async function describeBackups(cluster: ClusterClient, call: Call): Promi
   return statusOf(await describe(cluster, call));
 }
 
-export async function startBackup(cluster: ClusterClient, call: Call): Promise<BackupStatus> {
-  return statusOf(await start(cluster, newId(cluster), call));
+export async function startBackup(cluster: ClusterClient, call: Call): Promise<BackupStart> {
+  const id = newId(cluster);
+  const status = await start(cluster, id, call);
+  const started = [status.running?.id, status.lastId, status.failure?.id].includes(id);
+  return { ...statusOf(status), started };
 }
 
 /**

@@ -62,3 +62,8 @@ export interface VerifyBackupOptions extends CallOptions {
   /** Called every few seconds with the result so far. */
   readonly onProgress?: ((soFar: BackupVerification) => void) | undefined;
 }
+
+export interface BackupStart extends BackupStatus {
+  /** False if a backup was already running. Its point may lack the latest records. */
+  readonly started: boolean;
+}

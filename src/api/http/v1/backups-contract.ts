@@ -15,7 +15,7 @@ export const RestorePoint = z.object({
 });
 export type RestorePoint = z.infer<typeof RestorePoint>;
 
-/** `GET /api/v1/backups`. A `POST` starts a backup, and answers 202 with the same body. */
+/** `GET /api/v1/backups` */
 export const BackupStatus = z.object({
   storeUrl: z.string().nullable().describe("Null without an object store"),
   intervalMs: int.describe("0 without a schedule"),
@@ -30,6 +30,12 @@ export const BackupStatus = z.object({
   late: z.boolean(),
 });
 export type BackupStatus = z.infer<typeof BackupStatus>;
+
+/** `POST /api/v1/backups` */
+export const BackupStart = BackupStatus.extend({
+  started: z.boolean().describe("False if a backup was already running"),
+});
+export type BackupStart = z.infer<typeof BackupStart>;
 
 /** `GET /api/v1/backups/points` */
 export const RestorePointList = z.object({

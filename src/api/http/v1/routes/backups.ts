@@ -1,6 +1,6 @@
 /** The routes that show and start backups. */
 import { z } from "zod";
-import { BackupStatus, RestorePointList } from "../backups-contract.ts";
+import { BackupStart, BackupStatus, RestorePointList } from "../backups-contract.ts";
 import { type Route, route } from "../route.ts";
 
 export const BACKUP_ROUTES: readonly Route[] = [
@@ -21,7 +21,7 @@ export const BACKUP_ROUTES: readonly Route[] = [
     name: "startBackup",
     summary: "Start a backup, unless one is running",
     body: z.strictObject({}),
-    response: BackupStatus,
+    response: BackupStart,
     status: 202,
     handle: ({ exchange, gateway }) =>
       gateway.withAdmin(exchange.caller, (admin) => admin.startBackup()),

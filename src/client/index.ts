@@ -45,6 +45,7 @@ export {
   type UpgradeClusterOptions,
 } from "./admin/admin.ts";
 export type {
+  BackupStart,
   BackupStatus,
   BackupVerification,
   RestorePoint,

@@ -24,6 +24,7 @@ import { int32, string } from "../shapes.ts";
 import * as parse from "./arguments.ts";
 import * as backups from "./backup-admin.ts";
 import type {
+  BackupStart,
   BackupStatus,
   BackupVerification,
   RestorePoint,
@@ -489,7 +490,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Plans an even spread of replicas and leaders. A rebalance never costs a partition a rack. */
+  /**
+   * Plans an even spread of replicas and leaders. A rebalance never costs a partition a rack. It also
+   * returns each partition to its preferred leader.
+   */
   async planRebalance(options: PlanOptions = {}): Promise<ReassignmentPlan> {
     const checked = parseJob.planOptions(options);
     return planRebalance(await this.#run(checked, (call) => jobs.readLayout(this.#cluster, call)));
@@ -1127,7 +1131,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /** Starts a backup unless one is running. It does not wait for the backup. */
-  async startBackup(options: CallOptions = {}): Promise<BackupStatus> {
+  async startBackup(options: CallOptions = {}): Promise<BackupStart> {
     return await this.#run(parse.callOptions(options), (call) =>
       backups.startBackup(this.#cluster, call),
     );

@@ -1,12 +1,13 @@
 /** `ottla cluster describe --watch`: the current state of the cluster and its recent changes. */
 
-import { tally } from "../../api/services/inspect/cluster-tally.ts";
+import { silentIdsOf } from "../../api/services/inspect/broker-conditions.ts";
+import { tally, withoutSilent } from "../../api/services/inspect/cluster-tally.ts";
 import type { Admin, ClusterDescription, TopicDescription } from "../../client/index.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import type { OutputFormat } from "../output.ts";
 import { printable, writeJson, writeLine } from "../output.ts";
 import { ClusterChanges } from "./cluster-changes.ts";
-import { printCluster, withLag } from "./print-cluster.ts";
+import { hasController, printCluster, withLag } from "./print-cluster.ts";
 
 /** How long to wait for an unresponsive broker before trying another one. */
 const ANSWER_MS = 1_500;
@@ -40,10 +41,11 @@ export class ClusterWatch {
       return;
     }
     const events = this.#news.update(cluster, topics);
-    const counted = tally(topics);
+    const counted = tally(withoutSilent(topics, silentIdsOf(cluster.problems)));
     const { byBroker: _, ...partitions } = counted;
     if (this.#output === "json") {
-      await writeJson({ ...withLag(cluster), ...partitions, events });
+      const underReplicatedCount = hasController(cluster) ? counted.underReplicatedCount : null;
+      await writeJson({ ...withLag(cluster), ...partitions, underReplicatedCount, events });
       return;
     }
     const time = new Date().toISOString().slice(11, 19);

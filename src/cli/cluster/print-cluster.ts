@@ -1,6 +1,6 @@
 /** How `cluster describe` shows a cluster. */
 
-import { conditionOf } from "../../api/services/inspect/broker-conditions.ts";
+import { conditionOf, silentIdsOf } from "../../api/services/inspect/broker-conditions.ts";
 import {
   type BrokerTally,
   lagOf,
@@ -13,6 +13,8 @@ import { type Cell, formatTable, printable, writeLine } from "../output.ts";
 /** The longest column comes last, so that a narrow terminal wraps only that column. */
 const PLACES = ["Broker", "Rack", "State", "Epoch", "Endpoints"] as const;
 const SPREAD = ["Broker", "Rack", "State", "Epoch", "Leaders", "Replicas", "InSync"] as const;
+const SILENT = "no answer";
+const UNKNOWN = "unknown";
 
 /** As `--output json` shows it. */
 export function withLag({ quorum, ...cluster }: ClusterDescription) {
@@ -39,6 +41,7 @@ export async function printCluster(
   await writeLine(
     `ClusterId: ${cluster.clusterId}  Controller: ${controller}  MetadataVersion: ${cluster.metadataVersion}`,
   );
+  const isCurrent = hasController(cluster);
   const byId = [...cluster.brokers].sort((left, right) => left.id - right.id);
   const brokers = byId.map((broker) => [
     broker.id,
@@ -46,7 +49,9 @@ export async function printCluster(
     stateCell(broker, cluster),
     broker.brokerEpoch,
     // Watch mode omits the addresses to keep the lines short.
-    ...(counted === undefined ? [addressesOf(broker)] : spread(counted.byBroker.get(broker.id))),
+    ...(counted === undefined
+      ? [addressesOf(broker)]
+      : spread(counted.byBroker.get(broker.id), isCurrent)),
   ]);
   await writeLine("");
   await writeLine(formatTable(counted === undefined ? PLACES : SPREAD, brokers));
@@ -54,7 +59,7 @@ export async function printCluster(
     const { offlineCount, partitionsCount, underReplicatedCount } = counted;
     await writeLine("");
     await writeLine(
-      `Partitions: ${partitionsCount}  UnderReplicated: ${underReplicatedCount}  Offline: ${offlineCount}`,
+      `Partitions: ${partitionsCount}  UnderReplicated: ${isCurrent ? underReplicatedCount : UNKNOWN}  Offline: ${offlineCount}`,
     );
   } else await printLevels(byId);
   await printMachines(byId);
@@ -62,6 +67,9 @@ export async function printCluster(
   const dedicated = quorum?.voters.filter((voter) => !byId.some(({ id }) => id === voter.id)) ?? [];
   if (dedicated.length > 0) {
     await writeLine(`\nVoters that are not brokers: ${dedicated.map(({ id }) => id).join(", ")}`);
+  }
+  if (byId.some(({ hasHiddenReplicas }) => hasHiddenReplicas)) {
+    await writeLine("\nCounts and problems cover only the topics that you may describe.");
   }
   const { problems = [] } = cluster;
   if (problems.length > 0) await writeLine("\nProblems:");
@@ -90,8 +98,14 @@ export async function printCluster(
   await writeLine(formatTable(head, members));
 }
 
+/** Without a controller, the lists of in-sync replicas are out of date. */
+export function hasController({ problems = [] }: ClusterDescription): boolean {
+  return !problems.some(({ kind }) => kind === "no-controller");
+}
+
 /** A broker that runs may also be set aside or saturated. */
 export function shownState(broker: BrokerDescription, { problems }: ClusterDescription): string {
+  if (silentIdsOf(problems).includes(broker.id)) return SILENT;
   const state = stateOf(broker);
   const condition = conditionOf(broker.id, problems);
   return condition === undefined ? state : `${state}, ${condition}`;
@@ -100,7 +114,7 @@ export function shownState(broker: BrokerDescription, { problems }: ClusterDescr
 function stateCell(broker: BrokerDescription, cluster: ClusterDescription): Cell {
   const text = shownState(broker, cluster);
   const running = text === "alive" ? "good" : "warning";
-  return { text, style: broker.fenced ? "bad" : running };
+  return { text, style: broker.fenced || text === SILENT ? "bad" : running };
 }
 
 /** Prints nothing for a cluster on one machine. */
@@ -127,7 +141,7 @@ function addressesOf({ endpoints }: ClusterDescription["brokers"][number]): stri
   return endpoints.map(({ name, host, port }) => `${name}://${host}:${port}`).join(" ");
 }
 
-function spread(counted: BrokerTally | undefined): readonly number[] {
+function spread(counted: BrokerTally | undefined, isCurrent: boolean): readonly Cell[] {
   const { inSync, leaders, replicas } = counted ?? { inSync: 0, leaders: 0, replicas: 0 };
-  return [leaders, replicas, inSync];
+  return [leaders, replicas, isCurrent ? inSync : UNKNOWN];
 }

@@ -16,6 +16,7 @@ export function describedCluster(
       fenced: broker.fenced,
       inControlledShutdown: broker.inControlledShutdown,
       brokerEpoch: broker.brokerEpoch,
+      ...(broker.hasHiddenReplicas && { hasHiddenReplicas: true }),
       ...(broker.maxMetadataVersion > 0 && {
         metadataVersions: { min: broker.minMetadataVersion, max: broker.maxMetadataVersion },
       }),
@@ -41,7 +42,8 @@ export function describedCluster(
         severity: severity as ClusterProblem["severity"],
         sentence,
         topics: [...topics],
-        ...(brokerId >= 0 && { brokerId, cause }),
+        ...(brokerId >= 0 && { brokerId }),
+        ...(cause !== "" && { cause }),
       })),
     }),
   };

@@ -14,6 +14,11 @@ export type ApiInfo = z.infer<typeof ApiInfo>;
 export const Traffic = z.object({ recordsIn: int, bytesIn: int, bytesOut: int });
 export type Traffic = z.infer<typeof Traffic>;
 
+const ifCurrent = int.nullable().describe("Null while there is no active controller");
+const topicsHidden = z
+  .boolean()
+  .describe("Whether the figures may leave out topics that the caller may not describe");
+
 export const Broker = z.object({
   id: int,
   rack: z.string(),
@@ -22,9 +27,9 @@ export const Broker = z.object({
   brokerEpoch: int,
   endpoints: z.array(z.object({ name: z.string(), host: z.string(), port: int })),
   metadataVersions: z.object({ min: int, max: int }).nullable(),
-  leaders: int.describe("Partitions that it leads"),
+  leaders: int.describe("Partitions that it leads. 0 if it does not answer"),
   replicas: int,
-  inSyncReplicas: int,
+  inSyncReplicas: ifCurrent,
   traffic: Traffic.nullable().describe("Null if the broker refused or did not answer"),
   refusal: ApiError.optional().describe("The error with which the broker answered the caller"),
 });
@@ -43,6 +48,7 @@ export const Problem = z.object({
   kind: z.enum([
     "no-controller",
     "broker-fenced",
+    "broker-silent",
     "broker-shutting-down",
     "offline-partitions",
     "under-min-isr",
@@ -65,13 +71,32 @@ export const Problem = z.object({
   severity: z.enum(["error", "warning"]),
   sentence: z.string(),
   topics: z.array(z.string()).describe("Up to five of the affected topics"),
-  brokerId: int.optional().describe("The broker that is set aside or saturated"),
+  brokerId: int.optional().describe("The broker that is silent, set aside or saturated"),
   cause: z
     .string()
     .optional()
     .describe("Set aside: disk, replication, response or unreachable. Saturated: commits or cpu"),
 });
 export type Problem = z.infer<typeof Problem>;
+
+const ListenerSecurity = z.object({
+  tls: z.boolean(),
+  mechanisms: z.array(z.string()).describe("The SASL mechanisms. Empty if it needs no login"),
+});
+
+const localFile = z
+  .string()
+  .nullable()
+  .describe("Null unless the broker listens only on loopback, so that clients share its files");
+
+/** What a client needs for the listeners of `bootstrap`. */
+export const ClientSecurity = z.object({
+  kafka: ListenerSecurity,
+  grpc: ListenerSecurity,
+  caFile: localFile,
+  passwordFile: localFile.describe("Like caFile, and only for the user of admin.password.file"),
+});
+export type ClientSecurity = z.infer<typeof ClientSecurity>;
 
 /** `GET /api/v1/cluster` */
 export const Cluster = z.object({
@@ -97,14 +122,16 @@ export const Cluster = z.object({
   counts: z.object({
     topics: int.describe("Without internal topics"),
     partitions: int,
-    underReplicatedPartitions: int,
-    underMinIsrPartitions: int,
-    offlinePartitions: int,
+    underReplicatedPartitions: ifCurrent,
+    underMinIsrPartitions: ifCurrent,
+    offlinePartitions: int.describe("Without a leader that answers"),
   }),
+  topicsHidden,
   problems: z.array(Problem),
   bootstrap: z
     .object({ kafka: z.array(z.string()), grpc: z.array(z.string()), http: z.array(z.string()) })
     .describe("The host:port of each broker, by protocol"),
+  security: ClientSecurity,
 });
 export type Cluster = z.infer<typeof Cluster>;
 
@@ -119,6 +146,7 @@ export const LogDirs = z.object({
       usableBytes: int.nullable(),
     }),
   ),
+  topicsHidden,
 });
 export type LogDirs = z.infer<typeof LogDirs>;
 

@@ -11,33 +11,56 @@ import { differingSettings } from "../../../core/metadata/differing-settings.ts"
 import { configuredMinIsr } from "../../../core/metadata/image-configs.ts";
 import { mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { mirrorsState } from "../../../core/metadata/uncopied.ts";
+import type { OttlaError } from "../../../core/model/errors.ts";
 import { mirrorStatus } from "../../../core/model/mirror-status.ts";
 import { listUncopied } from "../../../core/model/uncopied.ts";
 import type { TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
+import { withoutSilent } from "../inspect/cluster-tally.ts";
 
 /** Operators look at the cluster during an outage, so a silent peer may cost only this long. */
 export const PATIENCE_MS = 1_000;
 
 /** The part of the gateway that asks a broker about itself. */
 export interface ReportSource {
-  traffic(caller: Caller, id: number, timeoutMs: number): Promise<TrafficTotals | undefined>;
+  traffic(
+    caller: Caller,
+    id: number,
+    timeoutMs: number,
+    onRefusal: (refusal: OttlaError) => void,
+  ): Promise<TrafficTotals | undefined>;
+  answers(caller: Caller, id: number, timeoutMs: number): Promise<boolean>;
 }
 
-/** Undefined for a broker that did not answer in time. */
-type Reports = ReadonlyMap<number, TrafficTotals | undefined>;
+interface Reports {
+  /** Empty for a caller without Describe on the cluster. */
+  readonly totals: ReadonlyMap<number, TrafficTotals>;
+  readonly refusals: ReadonlyMap<number, OttlaError>;
+  /** The brokers that are not fenced, and did not answer in time. */
+  readonly silentIds: readonly number[];
+}
 
 export async function brokerReports(
   broker: CallerApi,
   source: ReportSource | undefined,
   timeoutMs = PATIENCE_MS,
 ): Promise<Reports> {
-  const asked = broker.allows("describe", "cluster") ? broker.liveBrokers() : [];
-  const reports = asked.map(
-    async ({ id }) => [id, await source?.traffic(broker.caller, id, timeoutMs)] as const,
-  );
-  return new Map(await Promise.all(reports));
+  const totals = new Map<number, TrafficTotals>();
+  const refusals = new Map<number, OttlaError>();
+  if (source === undefined) return { totals, refusals, silentIds: [] };
+  const { brokerId, caller } = broker;
+  const seesAll = broker.allows("describe", "cluster");
+  const answers = async (id: number): Promise<boolean> => {
+    if (!seesAll) return await source.answers(caller, id, timeoutMs);
+    const report = await source.traffic(caller, id, timeoutMs, (error) => refusals.set(id, error));
+    if (report !== undefined) totals.set(id, report);
+    return report !== undefined || refusals.has(id);
+  };
+  const ids = broker.liveBrokers().map(({ id }) => id);
+  const answered = await Promise.all(ids.map(answers));
+  const silentIds = ids.filter((id, index) => !answered[index] && id !== brokerId);
+  return { totals, refusals, silentIds };
 }
 
 export function clusterFacts(
@@ -58,9 +81,10 @@ export function clusterFacts(
       ? quorum !== undefined
       : broker.controllerId() >= 0,
     brokers: [...image.brokers.values()].sort((left, right) => left.id - right.id),
-    topics,
+    silentIds: reports.silentIds,
+    topics: withoutSilent(topics, reports.silentIds),
     minIsrOf: (topic: string) => configuredMinIsr(image, topic),
-    reports,
+    reports: reports.totals,
     badlySpreadTopics: badlySpreadTopics(image),
     badlySpreadVoters: badlySpreadVoters(image, voterIds),
     voters: quorum && {

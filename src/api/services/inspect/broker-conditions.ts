@@ -1,4 +1,4 @@
-/** Names the brokers that run but are set aside or saturated, and says what to do about each. */
+/** Names the brokers that are down, silent, set aside or saturated, and says what to do about each. */
 import type { ClusterProblem } from "../../../client/index.ts";
 import { SET_ASIDE_ADVICE, type SetAsideBroker } from "../../../core/model/set-aside.ts";
 
@@ -7,6 +7,23 @@ const SATURATION_ADVICE = {
     "writes arrive faster than they can be stored and replicated. Check the disks and the network, add brokers, or set quotas.",
   cpu: "requests wait for its CPU. Spread the leaders, add brokers, batch more in the producers, or set quotas.",
 } as const;
+
+export function fencedAdvice(brokerId: number): string {
+  return `Start it, or check its log and network. If it is gone for good, run "ottla cluster decommission --id ${brokerId}".`;
+}
+
+export function silenceProblem(brokerId: number): ClusterProblem {
+  const sentence = `Broker ${brokerId} does not answer. Check that it runs, and that the other brokers can reach it.`;
+  return { kind: "broker-silent", severity: "warning", sentence, topics: [], brokerId };
+}
+
+export function silentIdsOf(
+  problems: readonly Pick<ClusterProblem, "brokerId" | "kind">[] = [],
+): readonly number[] {
+  return problems.flatMap(({ brokerId, kind }) =>
+    kind === "broker-silent" ? (brokerId ?? []) : [],
+  );
+}
 
 export function setAsideProblem(broker: SetAsideBroker): ClusterProblem {
   const { brokerId, cause, reason, recovering } = broker;

@@ -4,7 +4,12 @@ import type { ClusterProblem, MirrorDescription } from "../../../client/index.ts
 import { compareText, count, named } from "../../../core/base/text.ts";
 import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
 import { subjectOf, type Uncopied } from "../../../core/model/uncopied.ts";
-import { saturationProblem, setAsideProblem } from "./broker-conditions.ts";
+import {
+  fencedAdvice,
+  saturationProblem,
+  setAsideProblem,
+  silenceProblem,
+} from "./broker-conditions.ts";
 import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
 import {
   type DifferingSetting,
@@ -18,6 +23,9 @@ export interface ClusterState {
   readonly hasController: boolean;
   /** A controller-only node has an empty list of directories. */
   readonly brokers: readonly (BrokerState & { readonly directories?: readonly string[] })[];
+  /** The brokers that are not fenced, and do not answer. Default: none. */
+  readonly silentIds?: readonly number[];
+  /** As `withoutSilent` returns them. */
   readonly topics: readonly TopicState[];
   /** The topic's `min.insync.replicas`. */
   readonly minIsrOf: (topic: string) => number;
@@ -47,10 +55,11 @@ interface BrokerReport {
 const NAMED_COUNT = 5;
 
 export function clusterProblems(state: ClusterState): readonly ClusterProblem[] {
+  const { silentIds = [] } = state;
   const problems: ClusterProblem[] = [];
   if (!state.hasController) {
     const voters = state.storedVoterIds ? named("voter", state.storedVoterIds) : "the voters";
-    const sentence = `There is no active controller: leaders cannot be elected and topics cannot be changed, and brokers that have stopped may be shown as alive. Start a majority of ${voters}.`;
+    const sentence = `There is no active controller: leaders cannot be elected and topics cannot be changed, and the lists of in-sync replicas are out of date. Start a majority of ${voters}.`;
     problems.push({ kind: "no-controller", severity: "error", sentence, topics: [] });
   }
   for (const { id } of state.brokers) {
@@ -78,7 +87,7 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
   partitions(
     { kind: "offline-partitions", severity: "error" },
     affected(state, ({ leader }) => leader < 0),
-    "no leader: reads and writes fail until a replica is back.",
+    `no leader${silentIds.length > 0 ? " that answers" : ""}: reads and writes fail until a replica is back.`,
   );
   partitions(
     { kind: "under-min-isr", severity: "error" },
@@ -102,10 +111,12 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
   );
   for (const { directories, fenced, id, inControlledShutdown } of state.brokers) {
     const isBroker = directories?.length !== 0;
+    if (silentIds.includes(id)) problems.push(silenceProblem(id));
     if (!fenced && !(inControlledShutdown && isBroker)) continue;
     const kind = fenced ? "broker-fenced" : "broker-shutting-down";
+    const advice = isBroker ? fencedAdvice(id) : "Start it, or check its log and network.";
     const sentence = fenced
-      ? `${isBroker ? "Broker" : "Controller"} ${id} is fenced: it has stopped, is starting, or cannot reach the controller.`
+      ? `${isBroker ? "Broker" : "Controller"} ${id} is fenced: it has stopped, is starting, or cannot reach the controller. ${advice}`
       : `Broker ${id} is handing its partitions to other brokers: it is shutting down, or its disk is stuck.`;
     problems.push({ kind, severity: "warning", sentence, topics: [] });
   }

@@ -5,6 +5,7 @@ import type {
   PartitionDescription,
   QuorumMember,
 } from "../../../client/index.ts";
+import { NONE } from "../../../core/model/ids.ts";
 
 export type BrokerState = Pick<BrokerDescription, "fenced" | "id" | "inControlledShutdown">;
 export type PartitionState = Pick<PartitionDescription, "isr" | "leader" | "replicas"> & {
@@ -31,6 +32,26 @@ export interface PartitionTally {
   readonly underReplicatedCount: number;
   /** Partitions without a leader. */
   readonly offlineCount: number;
+}
+
+/**
+ * The partitions as clients find them. The metadata still names a silent broker as a leader and in
+ * the ISR until it is fenced, which never happens without a controller.
+ */
+export function withoutSilent(
+  topics: readonly TopicState[],
+  silentIds: readonly number[],
+): readonly TopicState[] {
+  if (silentIds.length === 0) return topics;
+  const silent = new Set(silentIds);
+  return topics.map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map((partition) => ({
+      ...partition,
+      leader: silent.has(partition.leader) ? NONE : partition.leader,
+      isr: partition.isr.filter((id) => !silent.has(id)),
+    })),
+  }));
 }
 
 export function tally(topics: readonly TopicState[]): PartitionTally {

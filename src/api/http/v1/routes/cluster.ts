@@ -1,10 +1,6 @@
 /** The routes that describe the cluster and its brokers. */
 
-import { formatAddress } from "../../../../core/base/text.ts";
-import type { ListenerProtocol } from "../../../../core/config/broker-config.ts";
-import { isLoopback } from "../../../../core/config/quorum-bootstrap.ts";
 import type { QuorumDescription } from "../../../../core/metadata/commands.ts";
-import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
 import { machineOf } from "../../../../core/metadata/machines.ts";
 import { isControllerOnly } from "../../../../core/metadata/node-roles.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
@@ -13,18 +9,16 @@ import {
   brokerReports,
   clusterFacts,
   PATIENCE_MS,
-  type ReportSource,
 } from "../../../services/gateway/cluster-facts.ts";
 import { clusterProblems, underMinIsr } from "../../../services/inspect/cluster-problems.ts";
 import { lagOf, stateOf, tally } from "../../../services/inspect/cluster-tally.ts";
-import { hostName } from "../../browser-checks.ts";
 import { errorBody, HttpError, shown } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
 import { Cluster, type Disk, Disks, LogDirs } from "../cluster-contract.ts";
-import type { ApiError } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
 import { type Call, type Route, route } from "../route.ts";
 import { Settings } from "../topics-contract.ts";
+import { bootstrapOf, clientSecurityOf } from "./client-setup.ts";
 import { settingsOf } from "./settings.ts";
 
 const BROKER_CALL_MS = 5_000;
@@ -79,7 +73,7 @@ export const CLUSTER_ROUTES: readonly Route[] = [
         totalBytes: totalBytes < 0 ? null : totalBytes,
         usableBytes: usableBytes < 0 ? null : usableBytes,
       }));
-      return { logDirs };
+      return { logDirs, topicsHidden: exchange.broker.brokersWithHiddenReplicas().has(id) };
     },
   }),
 ];
@@ -116,14 +110,9 @@ async function listDisks({ exchange: { broker, caller }, gateway }: Call<never>)
 async function describeCluster({ exchange, gateway }: Call<never>) {
   const { broker, context } = exchange;
   const seesAll = broker.allows("describe", "cluster");
-  const refusals = new Map<number, ApiError>();
-  const source: ReportSource = {
-    traffic: (caller, id, timeoutMs) =>
-      gateway.traffic(caller, id, timeoutMs, (error) => refusals.set(id, errorBody(error).error)),
-  };
   const [quorum, reports] = await Promise.all([
     seesAll ? quorumOf(exchange) : null,
-    brokerReports(broker, source),
+    brokerReports(broker, gateway),
   ]);
   const knownController = broker.controllerId() < 0 ? null : broker.controllerId();
   const controllerId = seesAll ? (quorum?.leaderId ?? null) : knownController;
@@ -136,6 +125,8 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
   const state = clusterFacts(broker, { reports, quorum: quorum ?? undefined, nowMs });
   const { brokers, topics } = state;
   const counted = tally(topics);
+  // Only a controller takes a replica that falls behind out of the ISR.
+  const ifCurrent = (figure: number) => (state.hasController ? figure : null);
   return {
     clusterId: image.clusterId,
     answeredBy: broker.brokerId,
@@ -144,6 +135,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     metadataVersion: image.metadataVersion,
     brokers: broker.describeBrokers().map((each) => {
       const { inSync = 0, leaders = 0, replicas = 0 } = counted.byBroker.get(each.id) ?? {};
+      const refusal = reports.refusals.get(each.id);
       return {
         id: each.id,
         rack: each.rack ?? "",
@@ -154,9 +146,9 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
         metadataVersions: { min: each.features[0], max: each.features[1] },
         leaders,
         replicas,
-        inSyncReplicas: inSync,
-        traffic: trafficIn(reports.get(each.id)),
-        refusal: refusals.get(each.id),
+        inSyncReplicas: ifCurrent(inSync),
+        traffic: trafficIn(reports.totals.get(each.id)),
+        refusal: refusal && errorBody(refusal).error,
       };
     }),
     controllers: (seesAll ? brokers.filter(isControllerOnly) : []).map((each) => ({
@@ -169,16 +161,14 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     counts: {
       topics: topics.filter(({ name }) => !countsAsInternal(name, image.metadataVersion)).length,
       partitions: counted.partitionsCount,
-      underReplicatedPartitions: counted.underReplicatedCount,
-      underMinIsrPartitions: underMinIsr(state).partitionsCount,
+      underReplicatedPartitions: ifCurrent(counted.underReplicatedCount),
+      underMinIsrPartitions: ifCurrent(underMinIsr(state).partitionsCount),
       offlinePartitions: counted.offlineCount,
     },
+    topicsHidden: broker.brokersWithHiddenReplicas().size > 0,
     problems: clusterProblems(state),
-    bootstrap: {
-      kafka: addresses(exchange, brokers, "PLAINTEXT"),
-      grpc: addresses(exchange, brokers, "GRPC"),
-      http: addresses(exchange, brokers, "HTTP"),
-    },
+    bootstrap: bootstrapOf(exchange, brokers),
+    security: clientSecurityOf(exchange),
   };
 }
 
@@ -212,21 +202,4 @@ function shownQuorum(quorum: QuorumDescription): Cluster["quorum"] {
     voters: voters.map(member),
     observers: observers.map(member),
   };
-}
-
-/** Of several listeners, it prefers the one in the network from which the request came. */
-function addresses(
-  { context, request }: Exchange,
-  brokers: readonly BrokerRegistration[],
-  protocol: ListenerProtocol,
-): readonly string[] {
-  const listeners = context.config.advertisedListeners.filter((each) => each.protocol === protocol);
-  const isLocal = isLoopback(hostName(request.headers.host));
-  const chosen =
-    listeners.find(({ name }) => name === context.listenerName) ??
-    listeners.find(({ host }) => isLoopback(host) === isLocal) ??
-    listeners[0];
-  return brokers.flatMap(({ endpoints }) =>
-    endpoints.filter(({ name }) => name === chosen?.name).map(formatAddress),
-  );
 }

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { conditionOf } from "../../../../../src/api/services/inspect/broker-conditions.ts";
 import { clusterProblems } from "../../../../../src/api/services/inspect/cluster-problems.ts";
+import { withoutSilent } from "../../../../../src/api/services/inspect/cluster-tally.ts";
 
 const broker = (id: number, fenced = false) => ({ id, fenced, inControlledShutdown: false });
 const topic = (name: string, leader: number, isr: number[], replicas = [1, 2, 3]) => ({
@@ -34,6 +35,25 @@ test("errors come before warnings, and many topics are counted instead of named"
     "1 partition of thin has fewer in-sync replicas than min.insync.replicas",
     "Broker 3 is fenced",
     "7 partitions of a, b, c, d, e and 2 more topics have replicas that are out of sync",
+  ]);
+});
+
+test("a silent broker leads nothing, and is in no ISR", () => {
+  const silentIds = [2, 3];
+  const problems = clusterProblems({
+    hasController: false,
+    brokers: [broker(1), broker(2), broker(3)],
+    silentIds,
+    topics: withoutSilent([topic("lost", 2, [1, 2, 3]), topic("thin", 1, [1, 2, 3])], silentIds),
+    minIsrOf: () => 2,
+  });
+  expect(problems.map(({ brokerId, kind, topics }) => `${kind} ${brokerId ?? topics}`)).toEqual([
+    "no-controller ",
+    "offline-partitions lost",
+    "under-min-isr thin",
+    "broker-silent 2",
+    "broker-silent 3",
+    "under-replicated thin",
   ]);
 });
 

@@ -28,7 +28,7 @@ export function registerClusterJobs(cluster: Command): void {
     "spread replicas and leaders evenly over the brokers",
     `
 Run it after adding a broker. It balances by count and size, spreads over racks and machines, and
-moves as little data as it can.
+moves as little data as it can. After a restart, it returns partitions to their preferred leaders.
 
 ${ABOUT_JOBS}
 

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from "commander";
 import type { PartitionAssignment } from "../../client/index.ts";
 import { topicPartition } from "../arguments.ts";
 import { withAdmin, withCluster, withOutput } from "../common.ts";
-import { count, formatTable, UsageError, writeJson, writeLine } from "../output.ts";
+import { count, formatTable, note, UsageError, writeJson, writeLine } from "../output.ts";
 import { followJob, printJob } from "./follow-job.ts";
 import {
   byteRate,
@@ -200,10 +200,14 @@ Example:
     )
     .action((names: readonly string[], options: JobOptions) =>
       withAdmin(options, async (admin) => {
-        const [topics, moving] = await Promise.all([
+        const [topics, moving, { brokers }] = await Promise.all([
           names.length === 0 ? admin.listTopics() : admin.describeTopics([...new Set(names)]),
           admin.listPartitionReassignments(),
+          admin.describeCluster(),
         ]);
+        if (names.length === 0 && brokers.some(({ hasHiddenReplicas }) => hasHiddenReplicas)) {
+          note("warning: the export leaves out the topics that you may not describe");
+        }
         const adding = new Map(
           moving.map((each) => [`${each.topic}:${each.partition}`, each.addingReplicas]),
         );

@@ -1,4 +1,5 @@
 /** Prints a plan, and executes it if the command asks for that. */
+import { whyNoMoves } from "../../api/services/inspect/plan-wording.ts";
 import type { Admin, ReassignmentJob, ReassignmentPlan } from "../../client/index.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { note, type OutputFormat, writeJson, writeLine } from "../output.ts";
@@ -18,7 +19,7 @@ export async function printPlan(plan: ReassignmentPlan, output: OutputFormat): P
   }
   for (const warning of warnings) note(`warning: ${warning}`);
   if (moves.length > 0 || kind === "decommission") return true;
-  note(kind === "rebalance" ? "The cluster is balanced." : "No partition needs to move.");
+  note(whyNoMoves(plan));
   return false;
 }
 

@@ -1,4 +1,5 @@
 /** Plans and jobs as text. */
+import { countMoves, isElection } from "../../api/services/inspect/plan-wording.ts";
 import type {
   PartitionMove,
   PlannedBroker,
@@ -24,7 +25,7 @@ export function formatPlan({ brokers, bytes, moves, voters }: ReassignmentPlan):
   const loads = formatTable(["Broker", "Rack", "Replicas", "Leaders", "Size"], brokers.map(row));
   const votes = voters ? [formatVoters(voters)] : [];
   if (moves.length === 0) return [loads, ...votes].join("\n\n");
-  const total = `${count(moves.length, "move")}, ${formatSize(bytes)} to copy`;
+  const total = `${countMoves(moves)}, ${formatSize(bytes)} to copy`;
   return [formatMoves(moves), loads, ...votes, total].join("\n\n");
 }
 
@@ -39,7 +40,7 @@ export function formatMoves(moves: readonly PartitionMove[]): string {
       each.topic,
       each.partition,
       each.from.join(),
-      each.to.join(),
+      isElection(each) ? `leader ${each.to[0]}` : each.to.join(),
       formatSize(each.bytes),
     ]);
   const table = formatTable(["Topic", "Partition", "From", "To", "Copy"], rows);

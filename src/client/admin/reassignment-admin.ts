@@ -54,10 +54,11 @@ export async function readLayout(cluster: ClusterClient, call: CallOptions): Pro
     brokers: withRoom(brokers, (id) => disks.get(id) ?? []),
     voters: described.quorum?.voters.map(({ id }) => id) ?? [],
     handsOverVotes: described.metadataVersion >= VOTERS_METADATA_VERSION,
+    hidingIds: described.brokers.filter((each) => each.hasHiddenReplicas).map(({ id }) => id),
     partitions: [...topics]
       .sort((left, right) => (left.name < right.name ? -1 : 1))
       .flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partition, replicas, leader }) => {
+        partitions.map(({ partition, replicas, leader, isr }) => {
           const name = nameOf({ topic, partition });
           const sizeBytes = sizes.get(name) ?? 0;
           const hasLeader = leader !== NONE;
@@ -68,6 +69,8 @@ export async function readLayout(cluster: ClusterClient, call: CallOptions): Pro
             replicas: before ?? replicas,
             sizeBytes,
             hasLeader,
+            leader,
+            isr,
             moving: before === undefined,
           };
         }),

@@ -25,6 +25,7 @@ export interface PartitionReassignment extends PartitionAssignment {
 /** Only the controller starts a `repair`, and only if `auto.repair.after.ms` is set. */
 export type ReassignmentKind = "reassign" | "rebalance" | "decommission" | "repair";
 
+/** If `from` equals `to`, the move only elects the preferred leader. */
 export interface PartitionMove extends TopicPartition {
   readonly from: readonly BrokerId[];
   readonly to: readonly BrokerId[];
@@ -34,7 +35,7 @@ export interface PartitionMove extends TopicPartition {
 
 export interface BrokerLoad {
   readonly replicas: number;
-  /** The partitions whose preferred leader the broker is. */
+  /** The partitions that the broker leads. */
   readonly leaders: number;
   readonly bytes: number;
 }
@@ -61,6 +62,8 @@ export interface ReassignmentPlan {
   /** The bytes to copy. */
   readonly bytes: number;
   readonly brokers: readonly PlannedBroker[];
+  /** Set if the moves and figures leave out topics that the caller may not describe. */
+  readonly topicsHidden?: true | undefined;
   /** Why the plan cannot be executed, in sentences. Empty if it can. */
   readonly refusals: readonly string[];
   /** What else the operator must know or do, in sentences. */

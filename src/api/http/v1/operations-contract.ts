@@ -8,25 +8,6 @@ const rate = int.min(1);
 const execute = z.boolean().default(false).describe("Without it, nothing changes");
 const Kind = z.enum(["reassign", "rebalance", "decommission", "repair"]);
 
-export const RebalanceRequest = z.strictObject({
-  execute,
-  throttleBytesPerSecond: rate
-    .optional()
-    .describe("The most that each broker sends, and receives. Default: no limit"),
-  maxMovesPerBroker: int.min(1).max(REASSIGNMENT_LIMITS.movingCount).optional(),
-});
-export type RebalanceRequest = z.infer<typeof RebalanceRequest>;
-
-export const DecommissionRequest = RebalanceRequest.extend({
-  allowFewerRacks: z.boolean().default(false),
-});
-
-export const ReassignRequest = DecommissionRequest.extend({
-  partitions: z
-    .array(z.strictObject({ topic: z.string(), partition: id, replicas: z.array(id) }))
-    .max(REASSIGNMENT_LIMITS.movesCount),
-});
-
 export const ThrottleChange = z.strictObject({
   throttleBytesPerSecond: rate.nullable().describe("Null removes the throttle"),
 });
@@ -56,10 +37,36 @@ export const Plan = z.object({
   moves: z.array(Move),
   bytes: int.describe("The bytes to copy"),
   brokers: z.array(z.object({ id: int, rack: z.string().nullable(), before: Load, after: Load })),
+  topicsHidden: z
+    .literal(true)
+    .optional()
+    .describe("Set if the plan leaves out topics that the caller may not describe"),
   refusals: z.array(z.string()).describe("Why the plan cannot be executed. Empty if it can"),
   warnings: z.array(z.string()),
 });
 export type Plan = z.infer<typeof Plan>;
+
+export const RebalanceRequest = z.strictObject({
+  execute,
+  plan: Plan.optional().describe(
+    "The plan of a preview. Exactly this is executed, or refused with PREVIEW_OUTDATED",
+  ),
+  throttleBytesPerSecond: rate
+    .optional()
+    .describe("The most that each broker sends, and receives. Default: no limit"),
+  maxMovesPerBroker: int.min(1).max(REASSIGNMENT_LIMITS.movingCount).optional(),
+});
+export type RebalanceRequest = z.infer<typeof RebalanceRequest>;
+
+export const DecommissionRequest = RebalanceRequest.extend({
+  allowFewerRacks: z.boolean().default(false),
+});
+
+export const ReassignRequest = DecommissionRequest.omit({ plan: true }).extend({
+  partitions: z
+    .array(z.strictObject({ topic: z.string(), partition: id, replicas: z.array(id) }))
+    .max(REASSIGNMENT_LIMITS.movesCount),
+});
 
 export const Job = z.object({
   id: z.string(),
@@ -91,6 +98,17 @@ export type PlanResult = z.infer<typeof PlanResult>;
 
 export const JobStatus = z.object({ job: Job.nullable().describe("The current or last job") });
 export type JobStatus = z.infer<typeof JobStatus>;
+
+export const JobQuery = z.strictObject({
+  id: z.string().optional().describe("Refuse with PREVIEW_OUTDATED unless this is the job's id"),
+});
+export type JobQuery = z.infer<typeof JobQuery>;
+
+export const JobChange = z.object({
+  job: Job,
+  changed: z.boolean().describe("False if the job was cancelled, or had that throttle, already"),
+});
+export type JobChange = z.infer<typeof JobChange>;
 
 export const VotersRequest = z.strictObject({
   execute,

@@ -11,7 +11,7 @@ import type {
   PartitionMove,
   ReassignmentPlan,
 } from "../reassignment-types.ts";
-import type { Layout } from "./layout.ts";
+import { awaitsElection, type Layout, type LedPartition, leaderOf } from "./layout.ts";
 
 export interface PlanRequest
   extends Pick<ReassignmentPlan, "kind" | "brokerId" | "leaving" | "allowFewerRacks"> {
@@ -28,6 +28,8 @@ type Brokers = ReadonlyMap<BrokerId, LayoutBroker>;
 
 const REFUSALS_SHOWN = 10;
 const MIB = 1024 * 1024;
+const HIDDEN_WARNING =
+  "Topics that you may not describe are hidden. The plan neither counts nor moves them.";
 
 export function nameOf(each: { readonly topic: string; readonly partition: number }): string {
   return `${each.topic}-${each.partition}`;
@@ -41,6 +43,7 @@ export function checkPlan(
   const { kind, brokerId, leaving, allowFewerRacks } = request;
   const brokers: Brokers = new Map(layout.brokers.map((broker) => [broker.id, broker]));
   const partitions = new Map(layout.partitions.map((each) => [nameOf(each), each]));
+  const listed = new Set<LayoutPartition>();
   const targets = new Map<LayoutPartition, readonly BrokerId[]>();
   const incoming = new Map<BrokerId, number>();
   const moves: PartitionMove[] = [];
@@ -49,13 +52,16 @@ export function checkPlan(
     const { topic, partition, replicas: to } = assignment;
     const name = nameOf(assignment);
     const current = partitions.get(name);
-    if (current === undefined || targets.has(current)) {
+    if (current === undefined || listed.has(current)) {
       refusals.push(`${name} ${current ? "is listed more than once" : "does not exist"}.`);
       continue;
     }
-    targets.set(current, to);
+    listed.add(current);
     const { replicas: from, sizeBytes } = current;
-    if (!current.moving && from.join() === to.join()) continue;
+    // The controller ends every move with an election, even if the replicas stay.
+    const isElection = kind === "rebalance" && awaitsElection(current);
+    if (!current.moving && from.join() === to.join() && !isElection) continue;
+    targets.set(current, to);
     const refusal = refusalOf(brokers, request, current, assignment);
     if (refusal !== undefined) refusals.push(`${name} ${refusal}.`);
     const added = to.filter((id) => !from.includes(id));
@@ -71,8 +77,9 @@ export function checkPlan(
   }
   const hidden = refusals.splice(REFUSALS_SHOWN).length;
   if (hidden > 0) refusals.push(`More partitions are refused: ${hidden}.`);
-  const loadBefore = loadsOf(layout, ({ replicas }) => replicas);
-  const loadAfter = loadsOf(layout, after);
+  const loadBefore = loadsOf(layout, new Map());
+  const loadAfter = loadsOf(layout, targets);
+  const topicsHidden = (layout.hidingIds ?? []).length > 0;
   return {
     kind,
     brokerId,
@@ -83,8 +90,10 @@ export function checkPlan(
     brokers: layout.brokers
       .map(({ id, rack }) => ({ id, rack, before: loadBefore(id), after: loadAfter(id) }))
       .sort((left, right) => left.id - right.id),
+    ...(topicsHidden && { topicsHidden }),
     refusals: [...general, ...refusals],
     warnings: [
+      ...(topicsHidden ? [HIDDEN_WARNING] : []),
       ...(brokerId !== null && layout.voters.includes(brokerId) && !layout.handsOverVotes
         ? [
             `Broker ${brokerId} is a voter. Remove it from controller.quorum.voters on all brokers and do a rolling restart, or the quorum tolerates one failure fewer once it stops. Do that first: a drained broker that restarts is an ordinary broker again.`,
@@ -152,6 +161,12 @@ function drainRefusals(
     return [`Broker ${brokerId} is not registered, or holds no partitions.`];
   }
   const ids = leavingBrokers(request);
+  const subject = leaving ? `machine ${leaving.machine}` : `broker ${brokerId}`;
+  if (ids.some((id) => layout.hidingIds?.includes(id))) {
+    return [
+      `The plan cannot empty ${subject}, which holds replicas of topics that are hidden from you. A decommission needs Describe on all of its topics, including the internal ones.`,
+    ];
+  }
   const left = layout.partitions.filter((each) => after(each).some((id) => ids.includes(id)));
   const [first] = left;
   if (first === undefined) return [];
@@ -161,7 +176,6 @@ function drainRefusals(
       ? `its replication factor is ${first.replicas.length}, and the other live brokers are only ${others}. Add a broker first`
       : "the plan does not move it. Plan again";
   const more = left.length > 1 ? ` (and ${left.length - 1} more)` : "";
-  const subject = leaving ? `machine ${leaving.machine}` : `broker ${brokerId}`;
   return [`${nameOf(first)}${more} cannot leave ${subject}: ${why}.`];
 }
 
@@ -179,9 +193,10 @@ function diskRefusals(layout: Layout, incoming: ReadonlyMap<BrokerId, number>): 
   });
 }
 
+/** A partition that moves ends with its preferred leader. Any other keeps the one that it has. */
 function loadsOf(
   layout: Layout,
-  replicasOf: (partition: LayoutPartition) => readonly BrokerId[],
+  targets: ReadonlyMap<LedPartition, readonly BrokerId[]>,
 ): (id: BrokerId) => { replicas: number; leaders: number; bytes: number } {
   const loads = new Map<BrokerId, { replicas: number; leaders: number; bytes: number }>();
   const loadOf = (id: BrokerId) => {
@@ -190,12 +205,14 @@ function loadsOf(
     return load;
   };
   for (const partition of layout.partitions) {
-    replicasOf(partition).forEach((id, index) => {
+    const target = targets.get(partition);
+    const leader = target?.[0] ?? leaderOf(partition);
+    for (const id of target ?? partition.replicas) {
       const load = loadOf(id);
       load.replicas++;
       load.bytes += partition.sizeBytes;
-      if (index === 0) load.leaders++;
-    });
+      if (id === leader) load.leaders++;
+    }
   }
   return loadOf;
 }

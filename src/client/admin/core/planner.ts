@@ -1,5 +1,6 @@
 /** Makes reassignment plans. Every plan, computed or hand-written, passes the same checks. */
 
+import { count } from "../../../core/base/text.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { leavingBrokers } from "../../../core/model/leaving.ts";
 import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
@@ -13,7 +14,7 @@ import type {
 import { balanceLeaders } from "./balance-leaders.ts";
 import { balanceReplicas } from "./balance-replicas.ts";
 import { checkPlan, type PlanRequest } from "./check-plan.ts";
-import type { Layout } from "./layout.ts";
+import { awaitsElection, hasPreferredLeader, type Layout } from "./layout.ts";
 
 export function planRebalance(layout: Layout): ReassignmentPlan {
   const request: PlanRequest = { kind: "rebalance", brokerId: null, allowFewerRacks: false };
@@ -30,11 +31,23 @@ export function planRebalance(layout: Layout): ReassignmentPlan {
   spreadReplicas(draft);
   balanceReplicas(draft);
   balanceLeaders(draft, () => true);
-  const all = assignmentsOf(draft);
+  const all = assignmentsOf(draft, (each) => isChanged(each) || awaitsElection(each.source));
   const plan = checkPlan(layout, request, all.slice(0, REASSIGNMENT_LIMITS.movesCount));
-  if (all.length === plan.moves.length) return plan;
-  const warning = `The plan has the first ${plan.moves.length} of ${all.length} moves. Rebalance again when it has finished.`;
-  return { ...plan, warnings: [...plan.warnings, warning] };
+  const warnings = [...plan.warnings];
+  if (all.length > plan.moves.length) {
+    warnings.push(
+      `The plan has the first ${plan.moves.length} of ${all.length} moves. Rebalance again when it has finished.`,
+    );
+  }
+  const behindCount = draft.partitions.filter(
+    (each) => !isChanged(each) && !hasPreferredLeader(each.source) && !awaitsElection(each.source),
+  ).length;
+  if (behindCount > 0) {
+    warnings.push(
+      `The preferred leader of ${count(behindCount, "partition")} is not in sync. Rebalance again when it has caught up.`,
+    );
+  }
+  return { ...plan, warnings };
 }
 
 /** Changes only the partitions that have a replica on the broker, or on its machine with `leaving`. */
@@ -51,15 +64,18 @@ export function planDecommission(
     evacuate(draft, (id) => ids.includes(id));
     balanceLeaders(draft, isChanged);
   }
-  return checkPlan(layout, request, assignmentsOf(draft));
+  return checkPlan(layout, request, assignmentsOf(draft, isChanged));
 }
 
 function isChanged({ replicas, source }: DraftPartition): boolean {
   return replicas.some((id, index) => id !== source.replicas[index]);
 }
 
-function assignmentsOf(draft: Draft): readonly PartitionAssignment[] {
+function assignmentsOf(
+  draft: Draft,
+  moves: (partition: DraftPartition) => boolean,
+): readonly PartitionAssignment[] {
   return draft.partitions
-    .filter(isChanged)
+    .filter(moves)
     .map(({ replicas, source: { topic, partition } }) => ({ topic, partition, replicas }));
 }

@@ -233,3 +233,12 @@ it("a job that replaces a repair passes over a broker that is set aside", () => 
   expect(cluster.image.reassignmentJob?.id).toBe("job");
   expect(cluster.partition("t", 0)).toMatchObject({ replicas: [2, 1], leader: 1 });
 });
+
+it("skips a move that keeps the replicas if the preferred leader cannot be elected", () => {
+  const moves = [{ topic: "t", partition: 0, from: [1, 2], to: [1, 2], bytes: 0 }];
+  const rebalance = (id: string) => start({ id, kind: "rebalance", brokerId: null, moves });
+  expect(rebalance("led")).toMatchObject({ state: "completed", movesDone: 1 });
+  cluster.apply(decideFenceBrokers(cluster.image, [1], cluster.properties));
+  cluster.start(1);
+  expect(rebalance("behind")).toMatchObject({ state: "completed", movesDone: 0, movesSkipped: 1 });
+});

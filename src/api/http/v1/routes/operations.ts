@@ -1,8 +1,13 @@
 /** The routes that move partitions and votes between brokers, and the one that upgrades the cluster. */
-import type { Admin, ReassignmentPlan } from "../../../../client/index.ts";
+import type { Admin, ReassignmentJob, ReassignmentPlan } from "../../../../client/index.ts";
+import { named } from "../../../../core/base/text.ts";
+import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
+import { leavingBrokers } from "../../../../core/model/leaving.ts";
 import { HttpError, shown } from "../../errors.ts";
 import {
   DecommissionRequest,
+  JobChange,
+  JobQuery,
   JobStatus,
   PlanResult,
   ReassignRequest,
@@ -117,13 +122,17 @@ export const OPERATION_ROUTES: readonly Route[] = [
     api: "admin",
     name: "throttleReassignment",
     summary: "Change the job's throttle",
+    query: JobQuery,
     body: ThrottleChange,
-    response: JobStatus,
-    handle: async ({ body, exchange, gateway }) => ({
-      job: await gateway.withAdmin(exchange.caller, (admin) =>
-        admin.throttleReassignment(body.throttleBytesPerSecond),
-      ),
-    }),
+    response: JobChange,
+    handle: (call) => {
+      const rate = call.body.throttleBytesPerSecond;
+      return changeJob(
+        call,
+        (admin) => admin.throttleReassignment(rate),
+        ({ throttleBytesPerSecond }) => throttleBytesPerSecond === rate,
+      );
+    },
   }),
   route({
     method: "DELETE",
@@ -131,10 +140,14 @@ export const OPERATION_ROUTES: readonly Route[] = [
     api: "admin",
     name: "cancelReassignment",
     summary: "Cancel the job",
-    response: JobStatus,
-    handle: async ({ exchange, gateway }) => ({
-      job: await gateway.withAdmin(exchange.caller, (admin) => admin.cancelReassignment()),
-    }),
+    query: JobQuery,
+    response: JobChange,
+    handle: (call) =>
+      changeJob(
+        call,
+        (admin) => admin.cancelReassignment(),
+        ({ state }) => state === "cancelling" || state === "cancelled",
+      ),
   }),
   route({
     method: "POST",
@@ -157,12 +170,56 @@ function planned(
   { body, exchange, gateway }: Call<never, unknown, RebalanceRequest>,
   makePlan: (admin: Admin) => Promise<ReassignmentPlan>,
 ) {
-  const { execute, maxMovesPerBroker, throttleBytesPerSecond } = body;
+  const { execute, maxMovesPerBroker, plan: previewed, throttleBytesPerSecond } = body;
   return gateway.withAdmin(exchange.caller, async (admin) => {
-    const plan = await makePlan(admin);
+    const current = await makePlan(admin);
+    if (!execute) return { plan: current, job: null };
+    // Sizes change all the time, and with them the moves of a new plan. The previewed ones still hold.
+    const plan = previewed ?? current;
+    const [was, is] = [scopeOf(plan), scopeOf(current)];
+    if (was !== is) throw outdated(`the preview was of ${was}, and this is now ${is}`, "plan");
     const isEmpty = plan.moves.length + plan.refusals.length === 0 && plan.kind !== "decommission";
-    if (!execute || isEmpty) return { plan, job: null };
-    const options = { maxMovesPerBroker, throttleBytesPerSecond };
-    return { plan, job: await admin.executeReassignment(plan, options) };
+    if (isEmpty) return { plan, job: null };
+    try {
+      const options = { maxMovesPerBroker, throttleBytesPerSecond };
+      return { plan, job: await admin.executeReassignment(plan, options) };
+    } catch (thrown) {
+      const { code, message } = toOttlaError(thrown);
+      if (code !== "INVALID_REPLICA_ASSIGNMENT" || previewed?.refusals.length !== 0) throw thrown;
+      throw outdated(`the cluster has changed since the preview, and ${message}`, "plan");
+    }
   });
+}
+
+/** What a plan does besides its moves. The controller derives this anew when the job starts. */
+function scopeOf({ allowFewerRacks, brokerId, kind, leaving, voters }: ReassignmentPlan): string {
+  return [
+    `a ${kind}`,
+    brokerId !== null && `of ${named("node", leavingBrokers({ brokerId, leaving }))}`,
+    leaving && `on machine ${leaving.machine}`,
+    voters && `that changes the voters from ${voters.from} to ${voters.to}`,
+    allowFewerRacks && "with allowFewerRacks",
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+function changeJob(
+  { exchange, gateway, query: { id } }: Call<never, JobQuery>,
+  change: (admin: Admin) => Promise<ReassignmentJob>,
+  isChanged: (job: ReassignmentJob) => boolean,
+) {
+  return gateway.withAdmin(exchange.caller, async (admin) => {
+    // A user without rights should be told of the one that the change needs.
+    const looks = id !== undefined || exchange.broker.allows("describe", "cluster");
+    const before = looks ? await admin.describeReassignment() : null;
+    if (before !== null && id !== undefined && before.id !== id) {
+      throw outdated(`that job has ended, and a ${before.kind} job has replaced it`, "id");
+    }
+    return { job: await change(admin), changed: before === null || !isChanged(before) };
+  });
+}
+
+function outdated(message: string, field: string): OttlaError {
+  return new OttlaError("PREVIEW_OUTDATED", message, { field });
 }

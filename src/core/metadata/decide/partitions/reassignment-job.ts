@@ -201,7 +201,7 @@ function replyOf(
   return {
     job: {
       ...shown,
-      message: messageOf(image, job),
+      message: [messageOf(image, job), lostVotes(image, job)].filter(Boolean).join(" "),
       // Two controllers' clocks may differ.
       elapsedMs: Math.max(0, (endedMs ?? context.wallMs ?? 0) - job.startedMs),
       movesSkipped: job.movesTotal - job.movesDone - waiting.length - moving.length,
@@ -216,6 +216,15 @@ function replyOf(
 
 function subjectOf({ brokerId, leaving }: ReassignmentJob): string {
   return leaving ? `machine ${leaving.machine}` : `broker ${brokerId}`;
+}
+
+/** A decommission hands votes over at its start, and nothing hands them back. */
+function lostVotes({ voters }: MetadataImage, job: ReassignmentJob): string {
+  if (voters === undefined || !["cancelling", "cancelled", "failed"].includes(job.state)) return "";
+  const former = voters.outdatedLists.flatMap((list) => list.split(",").map(Number));
+  const ids = leavingBrokers(job).filter((id) => former.includes(id) && !voters.ids.includes(id));
+  if (ids.length === 0) return "";
+  return `The voters stay ${voters.ids.join(", ")}, without ${named("node", ids)}. To change that, run "ottla cluster voters".`;
 }
 
 function messageOf(image: MetadataImage, job: ReassignmentJob): string {

@@ -52,9 +52,12 @@ function endMoves(image: MetadataImage, job: ReassignmentJob): readonly Metadata
     if (found === undefined || !sameReplicas(targetOf(found.state), move.to)) {
       abandoned.push(position);
     } else if (!isMoving(found.state)) {
-      done.push(position);
       const partitions = [{ topic: found.topic, partition: move.partition }];
-      records.push(...decideElectLeaders(image, { type: "preferred", partitions }).records);
+      const election = decideElectLeaders(image, { type: "preferred", partitions });
+      // A move that keeps the replicas has only the election to do.
+      const isLed = election.reply.partitions[0]?.leader === move.to[0];
+      (isLed || !sameReplicas(move.from, move.to) ? done : abandoned).push(position);
+      records.push(...election.records);
     } else if (job.state === "cancelling") {
       const ended = cancelMove(image, found.topic, move);
       if (ended.length > 0) abandoned.push(position);

@@ -1,4 +1,4 @@
-/** Starts and stops the brokers of `ottla dev`, and restarts any that die. */
+/** Starts and stops the brokers of `ottla dev`, and restarts any that die, unless it was decommissioned. */
 
 import { constants } from "node:fs";
 import { access, mkdir, readdir } from "node:fs/promises";
@@ -28,6 +28,7 @@ import {
 } from "../../main/security/local-security.ts";
 import type { Resources } from "../../resources/core/model.ts";
 import { note, UsageError } from "../output.ts";
+import { wasDecommissioned } from "./decommissioned.ts";
 import type { ConsoleServer } from "./tour/console-server.ts";
 import type { SupervisedBroker } from "./tour/tour.ts";
 
@@ -58,6 +59,7 @@ export type DevEvent =
       /** Null if the broker will not be restarted. */
       readonly restartInMs: number | null;
     }
+  | { readonly event: "broker-decommissioned"; readonly broker: BrokerId }
   | {
       readonly event: "leader-changed";
       readonly topic: string;
@@ -111,6 +113,7 @@ export class DevSupervisor {
   readonly #options: DevOptions;
   readonly #members: readonly Member[];
   readonly #report: (event: DevEvent) => void;
+  readonly #decommissioned = new Set<BrokerId>();
   #console: ConsoleServer | undefined;
   #security: ClusterSecurity | undefined;
   /** With `--secure`: the security settings of each broker. */
@@ -143,7 +146,7 @@ export class DevSupervisor {
   }
 
   get brokers(): readonly SupervisedBroker[] {
-    return this.#members.map(({ broker: { httpPort, id }, child: { isReady, process } }) => {
+    return this.#remaining().map(({ broker: { httpPort, id }, child: { isReady, process } }) => {
       return { id, httpPort, isReady, pid: process?.running ? process.pid : null };
     });
   }
@@ -162,7 +165,7 @@ export class DevSupervisor {
   /** Starts each broker that is not running, without waiting for a pending restart. */
   startStopped(): void {
     if (this.#stopping) return;
-    for (const { child } of this.#members) child.resume();
+    for (const { child } of this.#remaining()) child.resume();
   }
 
   /** Settles when every broker is ready; rejects, with all of them stopped, if one cannot start. */
@@ -213,6 +216,20 @@ export class DevSupervisor {
   /** Settles when no broker is running or waiting to restart. */
   async stopped(): Promise<void> {
     await Promise.all(this.#members.map(({ child }) => child.process?.exited));
+  }
+
+  #remaining(): readonly Member[] {
+    return this.#members.filter(({ broker }) => !this.#decommissioned.has(broker.id));
+  }
+
+  /** The restart does not wait for the answer, because a quorum may need this broker. */
+  async #keepDownIfDecommissioned(id: BrokerId, child: RestartingBroker, startedMs: number) {
+    const connection = { ...this.connection, requestTimeoutMs: RESTART_MS };
+    if (!(await wasDecommissioned(connection, id, startedMs))) return;
+    if (this.#stopping || child.process?.running) return;
+    child.hold();
+    this.#decommissioned.add(id);
+    this.#report({ event: "broker-decommissioned", broker: id });
   }
 
   async #apply(): Promise<void> {
@@ -328,10 +345,12 @@ export class DevSupervisor {
 
   #childOf(broker: LocalBroker): RestartingBroker {
     const { id } = broker;
-    return new RestartingBroker({
+    let startedMs = 0;
+    const child: RestartingBroker = new RestartingBroker({
       restartMs: RESTART_MS,
       stableMs: 0,
       spawn: () => {
+        startedMs = Date.now();
         const properties = this.#propertiesOf({ broker });
         const process = BrokerProcess.start({ id, directory: this.#directoryOf(id), properties });
         this.#report({ event: "broker-started", broker: id, pid: process.pid });
@@ -343,12 +362,14 @@ export class DevSupervisor {
         if (this.#stopping) return;
         const reason = refusal?.message ?? null;
         this.#report({ event: "broker-exited", broker: id, pid, ...exit, reason, restartInMs });
+        if (restartInMs !== null) void this.#keepDownIfDecommissioned(id, child, startedMs);
       },
       onSpawnFailure: (thrown, retryInMs) => {
         const { message } = toOttlaError(thrown);
         note(`broker ${id} cannot be started: ${message}; retrying in ${retryInMs / 1_000} s`);
       },
     });
+    return child;
   }
 
   #directoryOf(id: BrokerId): string {

@@ -153,6 +153,8 @@ function describeEvent(event: DevEvent, options: Run, began: number): string {
         event.restartInMs === null ? "" : `; restarting in ${event.restartInMs / 1000} s`;
       return paint("bad", `broker ${event.broker} (pid ${event.pid}) exited ${how}${why}${next}`);
     }
+    case "broker-decommissioned":
+      return `broker ${event.broker} was decommissioned, so it stays down until the next ottla dev`;
     case "leader-changed": {
       const now = event.leader < 0 ? "has no leader" : `is led by broker ${event.leader}`;
       const before = event.previousLeader < 0 ? "none" : `broker ${event.previousLeader}`;

@@ -16,6 +16,7 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 import { LOOPBACK } from "../../../main/local-cluster.ts";
 import { note } from "../../output.ts";
 import { endToEnd, forward } from "./forward.ts";
+import { Pulse } from "./pulse.ts";
 import { type Supervised, Tour } from "./tour.ts";
 
 export interface ConsoleServerOptions {
@@ -45,10 +46,13 @@ const ROUTES = new Map<string, (tour: Tour) => Promise<void> | void>([
 
 export async function startConsoleServer(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const tour = new Tour(options.cluster);
+  const pulse = new Pulse();
   const server = createServer(
     { ...HTTP_TIMEOUTS, maxHeaderSize: HEADER_BYTES },
     (request, response) => {
-      serve(options, tour, request, response).catch((thrown: unknown) => refuse(response, thrown));
+      serve(options, tour, pulse, request, response).catch((thrown: unknown) =>
+        refuse(response, thrown),
+      );
     },
   );
   server.maxConnections = HTTP_LIMITS.connectionsCount;
@@ -72,6 +76,7 @@ async function listen(server: Server, port: number): Promise<void> {
 async function serve(
   { allowedHosts, cluster }: ConsoleServerOptions,
   tour: Tour,
+  pulse: Pulse,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -89,7 +94,7 @@ async function serve(
     return sendJson(response, 200, tour.state());
   }
   const ports = cluster.brokers.filter(({ isReady }) => isReady).map(({ httpPort }) => httpPort);
-  const answer = await forward(request, response, ports);
+  const answer = await forward(request, response, ports, pulse);
   if (method === "GET" && path === "/api/v1" && answer.statusCode === 200) {
     // The console offers the tour if this list names it.
     const info = (await json(answer)) as { readonly apis: readonly string[] };

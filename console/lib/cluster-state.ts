@@ -1,6 +1,6 @@
 /** Combines what the page hears about the cluster into one state, so that no two parts disagree. */
 import type { ReplicaSample } from "../../src/api/http/v1/replicas-contract.ts";
-import { conditionOf } from "../../src/api/services/inspect/broker-conditions.ts";
+import { conditionOf, silentIdsOf } from "../../src/api/services/inspect/broker-conditions.ts";
 import type { Broker, Cluster, Disk, Problem } from "./contract.ts";
 import { type DiskUse, diskUse, fullest } from "./disks.ts";
 
@@ -43,12 +43,20 @@ export const isRestricted = (cluster: Pick<Cluster, "controllerId" | "quorum">):
 export const seesTraffic = ({ brokers }: Pick<Cluster, "brokers">): boolean =>
   brokers.some(({ traffic }) => traffic !== null);
 
+/** Why a figure is missing. */
+export const WHY = {
+  stale: "The cluster does not answer.",
+  noController: "Without an active controller, the lists of in-sync replicas are out of date.",
+  restricted: "It needs Describe on the cluster.",
+  silent: "The broker has not reported it.",
+} as const;
+
 export function clusterState(cluster: Cluster, evidence: Evidence): ClusterState {
   const { online, failed, sampled = [], disks = [] } = evidence;
   // Behind a load balancer, a broker of an older release may have answered.
   const { controllers = [] } = cluster;
   const diskOf = (id: number): DiskUse | undefined =>
-    fullest(disks.filter(({ brokerId }) => brokerId === id).map(diskUse));
+    fullest(disks.filter(({ brokerId }) => brokerId === id).flatMap((disk) => diskUse(disk) ?? []));
   if (!online || failed) {
     const brokers = cluster.brokers.map((broker): BrokerState => {
       const isSilent = !online && broker.id === cluster.answeredBy;
@@ -57,18 +65,15 @@ export function clusterState(cluster: Cluster, evidence: Evidence): ClusterState
     const unknown = controllers.map((each) => ({ ...each, state: "unknown" as const }));
     return { ...cluster, stale: true, brokers, controllers: unknown, problems: [] };
   }
-  const expectsTraffic = seesTraffic(cluster);
+  const silentIds = silentIdsOf(cluster.problems);
   const problems: Omit<Problem, "kind">[] = [...cluster.problems];
   const brokers = cluster.brokers.map((broker): BrokerState => {
     const { id } = broker;
     const sample = sampled.find((each) => each.id === id);
-    let state: BrokerStatus = broker.state;
-    if (state === "alive") state = sample?.state ?? state;
-    const isSilent =
-      (sample?.answered === false && !sample.refusal) ||
-      (expectsTraffic && broker.traffic === null && !broker.refusal);
-    if (state === "alive" && isSilent) state = "silent";
-    if (state !== broker.state) {
+    const reported = silentIds.includes(id) ? "silent" : broker.state;
+    let state: BrokerStatus = reported === "alive" ? (sample?.state ?? reported) : reported;
+    if (state === "alive" && sample?.answered === false && !sample.refusal) state = "silent";
+    if (state !== reported) {
       const sentence = `Broker ${id} ${state === "silent" ? "does not answer" : `is ${state}`}.`;
       problems.push({ severity: "warning", sentence, topics: [] });
     }

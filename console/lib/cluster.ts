@@ -8,7 +8,8 @@ import {
   seesTraffic,
 } from "./cluster-state.ts";
 import { commandLine, type Options } from "./command-line.ts";
-import type { Cluster, Disks } from "./contract.ts";
+import type { ClientSecurity, Cluster, Disks } from "./contract.ts";
+import { credentialOptions } from "./credentials.ts";
 import { type Resource, useResource } from "./resource.ts";
 import { session } from "./session.ts";
 import { type Sample, sampleBetween } from "./throughput.ts";
@@ -58,15 +59,26 @@ async function load(signal: AbortSignal): Promise<Cluster> {
   return next;
 }
 
-/** The gRPC address of the serving broker, unless the command finds the cluster by default. */
-const bootstrapServer = computed(() => {
-  const { bootstrap, brokers, answeredBy } = cluster.value ?? {};
-  if (bootstrap === undefined || bootstrap.grpc.includes(DEFAULT_BOOTSTRAP_SERVER))
-    return undefined;
-  const own = brokers?.find(({ id }) => id === answeredBy)?.endpoints ?? [];
+/** A broker of an older release does not describe its listeners, so they are taken to be like the console's. */
+export function securityOf({ security }: Cluster): ClientSecurity {
+  const listener = {
+    tls: location.protocol === "https:",
+    mechanisms: session.value?.loginRequired ? ["PLAIN"] : [],
+  };
+  return security ?? { kafka: listener, grpc: listener, caFile: null, passwordFile: null };
+}
+
+/** The options that lead to the serving broker, unless the command finds the cluster by default. */
+const connection = computed((): Options => {
+  if (cluster.value === undefined) return {};
+  const { bootstrap, brokers, answeredBy } = cluster.value;
+  const credentials = credentialOptions(securityOf(cluster.value), session.value);
+  const isOpen = Object.values(credentials).every((value) => value === undefined);
+  if (isOpen && bootstrap.grpc.includes(DEFAULT_BOOTSTRAP_SERVER)) return {};
+  const own = brokers.find(({ id }) => id === answeredBy)?.endpoints ?? [];
   const isOwn = (address: string): boolean =>
     own.some(({ host, port }) => address === `${host}:${port}`);
-  return bootstrap.grpc.find(isOwn) ?? bootstrap.grpc[0];
+  return { b: bootstrap.grpc.find(isOwn) ?? bootstrap.grpc[0], ...credentials };
 });
 
 /** A command line for this cluster. */
@@ -75,15 +87,5 @@ export function ottla(
   names: readonly string[] = [],
   options: Options = {},
 ): string {
-  const { loginRequired, mechanism, principal } = session.value ?? {};
-  // With -b the command uses no profile, so it needs the login.
-  const b = bootstrapServer.value;
-  const login = b !== undefined &&
-    loginRequired && {
-      tls: location.protocol === "https:",
-      username: mechanism === "Basic" && principal?.replace(/^User:/, ""),
-      // Only the person knows which profile has their `ottla login`.
-      profile: mechanism === "OIDC" && "YOUR_PROFILE",
-    };
-  return commandLine(command, names, { ...options, b, ...login });
+  return commandLine(command, names, { ...options, ...connection.value });
 }

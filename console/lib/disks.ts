@@ -12,10 +12,11 @@ export interface DiskUse extends Disk {
   readonly state: (typeof STATES)[number];
 }
 
-export function diskUse(disk: Disk): DiskUse {
+/** Undefined if the broker could not measure the disk. */
+export function diskUse(disk: Disk): DiskUse | undefined {
   const { totalBytes, usableBytes } = disk;
   if (disk.offline) return { ...disk, share: 1, state: "offline" };
-  if (!totalBytes || usableBytes === null) return { ...disk, share: 0, state: "fine" };
+  if (!totalBytes || usableBytes === null) return undefined;
   const share = 1 - usableBytes / totalBytes;
   if (usableBytes < FULL_BYTES) return { ...disk, share, state: "full" };
   return { ...disk, share, state: share > FILLING_SHARE ? "filling" : "fine" };

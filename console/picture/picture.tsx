@@ -1,6 +1,6 @@
 /** Draws a frame: brokers or machines as columns, replicas as strips, and clients at the sides. */
 import type { VNode } from "preact";
-import { compact, count, number, printable, shownId } from "../lib/format.ts";
+import { compact, count, number, printable, shownId, UNKNOWN } from "../lib/format.ts";
 import { groupHref } from "../lib/router.ts";
 import { Icon } from "../ui/icon.tsx";
 import { Badge } from "../ui/status.tsx";
@@ -26,6 +26,8 @@ export function Picture(props: {
   nodes?: readonly Node[] | undefined;
   /** Keeps the states of the frame. */
   isPaused?: boolean;
+  /** Replaces "None" for a partition whose consumers may be unknown. */
+  noConsumer?: VNode | undefined;
   /** Adds content at the foot of each broker. */
   footOf?: ((brokerId: number) => VNode) | undefined;
 }): VNode {
@@ -80,7 +82,7 @@ export function Picture(props: {
           </thead>
           <tbody>
             {rows.map((row) => (
-              <Row key={row.partition} row={row} layout={layout} />
+              <Row key={row.partition} row={row} layout={layout} noConsumer={props.noConsumer} />
             ))}
             {footOf && (
               <tr>
@@ -131,10 +133,18 @@ function BrokerHead(props: { broker: Node; controllerId: number | null | undefin
   );
 }
 
-function Row({ row, layout }: { row: RowFrame; layout: Layout }): VNode {
+function Row(props: { row: RowFrame; layout: Layout; noConsumer: VNode | undefined }): VNode {
+  const { layout, row } = props;
   const { consumer, isr, leader, leaderEpoch, partition, rate, replicas, traced } = row;
-  const isShort = leader === null || isr.length < replicas.length;
-  const written = rate === null ? "–" : `${compact(rate < 10 ? rate : Math.round(rate))}/s`;
+  // The metadata names a dead broker as a leader, and in the ISR, until the broker is fenced.
+  const downIds = layout.columns
+    .flatMap(({ brokers }) => brokers.filter(isDown))
+    .map(({ id }) => id);
+  const isOffline = leader === null || downIds.includes(leader);
+  const isShort =
+    isOffline || isr.length < replicas.length || isr.some((id) => downIds.includes(id));
+  const outage = leader === null ? "No leader" : "Leader down";
+  const written = rate === null ? UNKNOWN : `${compact(rate < 10 ? rate : Math.round(rate))}/s`;
   return (
     <tr>
       <td class="picture-producers">
@@ -147,8 +157,8 @@ function Row({ row, layout }: { row: RowFrame; layout: Layout }): VNode {
           <strong>{partition}</strong>
           <span>
             <span>epoch {leaderEpoch}</span>
-            <span class={isShort ? "toned" : ""} data-tone={leader === null ? "bad" : "warn"}>
-              {leader === null ? "No leader" : `ISR ${isr.toSorted((a, b) => a - b).join(" ")}`}
+            <span class={isShort ? "toned" : ""} data-tone={isOffline ? "bad" : "warn"}>
+              {isOffline ? outage : `ISR ${isr.toSorted((a, b) => a - b).join(" ")}`}
             </span>
           </span>
         </div>
@@ -166,7 +176,7 @@ function Row({ row, layout }: { row: RowFrame; layout: Layout }): VNode {
       ))}
       <td class="picture-consumers">
         {consumer.clientId === null && consumer.lag === null ? (
-          <span class="soft">None</span>
+          (props.noConsumer ?? <span class="soft">None</span>)
         ) : (
           <div class="picture-consumer">
             <div class="picture-flow" data-active={consumer.clientId !== null && Boolean(rate)} />

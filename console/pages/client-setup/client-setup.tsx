@@ -3,8 +3,11 @@
 import type { VNode } from "preact";
 import { compareText } from "../../../src/core/base/text.ts";
 import { isNotFound, path } from "../../lib/api.ts";
-import { useCluster } from "../../lib/cluster.ts";
+import { securityOf, useCluster } from "../../lib/cluster.ts";
+import { quote } from "../../lib/command-line.ts";
+import { servedBy } from "../../lib/connection.ts";
 import type { Cluster, TopicPage } from "../../lib/contract.ts";
+import { caFileOf, credentialOptions, userOf, whatToFillIn } from "../../lib/credentials.ts";
 import type { Token } from "../../lib/json-text.ts";
 import { useApi } from "../../lib/resource.ts";
 import { useRights } from "../../lib/rights.ts";
@@ -15,13 +18,15 @@ import { Select } from "../../ui/fields.tsx";
 import { Card, Page, Tabs } from "../../ui/layout.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
-import { CLIENTS, type Client } from "./snippets.ts";
+import { CLIENTS } from "./snippets.ts";
+import type { Client, Step } from "./target.ts";
 
 /** A client needs only a few addresses to discover the other brokers. */
 const ADDRESSES_COUNT = 3;
 /** The programs write a record, so they use none of the cluster's topics until the user picks one. */
 const SAMPLE_TOPIC = "greetings";
 const PROTOCOLS = { kafka: "Kafka protocol", grpc: "gRPC", http: "HTTP" } as const;
+const PASSWORD_MECHANISMS = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"];
 const SYNTAX =
   /(^# .*)|("[^"\n]*"|'[^'\n]*')|(\b(?:import|const|await|new|for|of|while|if|is|not|try|var|func|package)\b|^from\b)|[\w.-]+|./gm;
 
@@ -47,7 +52,8 @@ function IfMissing({ topic }: { topic: string }): VNode | null {
   );
 }
 
-function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
+function Clients({ cluster }: { cluster: Cluster }): VNode {
+  const { bootstrap } = cluster;
   const names =
     useApi<TopicPage>("/topics", {}, Infinity).value?.topics.map(({ name }) => name) ?? [];
   const topic = param("topic") ?? SAMPLE_TOPIC;
@@ -58,7 +64,6 @@ function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
     grpc: bootstrap.grpc.slice(0, ADDRESSES_COUNT).join(","),
     http: location.origin,
   };
-  const snippet = client.snippet({ topic, ...addresses });
   return (
     <>
       <Card title="Addresses" padded>
@@ -93,13 +98,6 @@ function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
             onChange={(name) => setParams({ topic: name })}
           />
         </div>
-        {session.value?.loginRequired && (
-          <Notice tone="info">
-            This cluster needs a login, which the program below leaves out. Add your client's TLS
-            and login settings. <code>ottla security init</code> writes them for Java, librdkafka
-            and Ottla.
-          </Notice>
-        )}
         {may("describe") && <IfMissing topic={topic} />}
         {addresses[client.protocol] === "" ? (
           <Notice tone="warn">
@@ -107,11 +105,72 @@ function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
             none.
           </Notice>
         ) : (
-          <Code label="program" text={snippet}>
-            <Tokens tokens={highlight(snippet)} />
-          </Code>
+          <Instructions {...{ client, cluster, topic }} servers={addresses[client.protocol]} />
         )}
       </Card>
+    </>
+  );
+}
+
+function Instructions(props: {
+  client: Client;
+  cluster: Cluster;
+  topic: string;
+  servers: string;
+}): VNode {
+  const { client, cluster, servers, topic } = props;
+  const security = securityOf(cluster);
+  const http = {
+    tls: location.protocol === "https:",
+    mechanisms: session.value?.loginRequired ? ["PLAIN"] : [],
+  };
+  const { mechanisms, tls } = { ...security, http }[client.protocol];
+  const mechanism = PASSWORD_MECHANISMS.find((each) => mechanisms.includes(each));
+  const login = mechanism === undefined ? undefined : { mechanism, user: userOf(session.value) };
+  const target = {
+    topic,
+    servers,
+    login,
+    caFile: tls ? caFileOf(security) : undefined,
+    credentials: credentialOptions(security, session.value),
+    version: servedBy.value?.version ?? "VERSION",
+  };
+  const snippet = client.snippet(target);
+  const { passwordFile } = security;
+  const password = passwordFile === null ? "'your password'" : `"$(cat ${quote(passwordFile)})"`;
+  const needsPassword = /OTTLA_PASSWORD|--username(?!.* --password-file)/.test(snippet);
+  const steps: (Step | false | undefined)[] = [
+    ...(client.install?.(target) ?? []),
+    needsPassword && {
+      about: `Set the password of ${login?.user ?? "the user"}:`,
+      code: `export OTTLA_PASSWORD=${password}`,
+    },
+    { about: client.file ? `Save this as ${client.file.name}:` : "Run:", code: snippet },
+    client.file && { about: "Run it, and stop it with Ctrl-C:", code: client.file.run },
+  ];
+  const advice = whatToFillIn(snippet);
+  return (
+    <>
+      {mechanisms.length > 0 && login === undefined && client.id !== "command" && (
+        <Notice tone="warn">
+          This listener accepts only tokens. Add your client's settings for {mechanisms.join(", ")}.
+        </Notice>
+      )}
+      {advice.length > 0 && <Notice tone="info">{advice.join(" ")}</Notice>}
+      {steps.flatMap((step) =>
+        step
+          ? [
+              <p key={step.about}>{step.about}</p>,
+              <Code
+                key={step.code}
+                label={step.code === snippet ? "program" : "text"}
+                text={step.code}
+              >
+                <Tokens tokens={highlight(step.code)} />
+              </Code>,
+            ]
+          : [],
+      )}
     </>
   );
 }

@@ -4,16 +4,18 @@ import type { VNode } from "preact";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { ClusterState } from "../../lib/cluster-state.ts";
-import type { BackupStatus } from "../../lib/contract.ts";
+import type { BackupStart, BackupStatus } from "../../lib/contract.ts";
 import { count, dateTime, duration, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { useRights } from "../../lib/rights.ts";
 import { param, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Card, Facts } from "../../ui/layout.tsx";
-import { Withheld } from "../../ui/states.tsx";
+import { Failure, Withheld } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
+import { useWhyNotAlter } from "./alter.ts";
 import { AsOf } from "./stale.tsx";
 
 const timeOf = (ms: number): string => dateTime(ms).slice(0, 19);
@@ -29,8 +31,15 @@ export function Backups({ cluster }: { cluster: ClusterState }): VNode | null {
 }
 
 function Status({ cluster }: { cluster: ClusterState }): VNode | null {
-  const status = useApi<BackupStatus>("/backups").value;
-  if (status === undefined) return null;
+  const { value: status, error, stale, reload } = useApi<BackupStatus>("/backups");
+  const whyNot = useWhyNotAlter();
+  if (status === undefined) {
+    return error ? (
+      <Card title="Backups">
+        <Failure error={error} retry={reload} />
+      </Card>
+    ) : null;
+  }
   if (status.storeUrl === null) {
     return (
       <Card title="Backups" padded>
@@ -49,13 +58,14 @@ function Status({ cluster }: { cluster: ClusterState }): VNode | null {
       <Button
         label="Back up now"
         compact
-        disabled={running !== null}
+        unavailable={whyNot ?? (running === null ? undefined : "A backup is running.")}
         onClick={() => setParams({ dialog: "backup" })}
       />
     </>
   );
   return (
     <Card title="Backups" aside={aside} padded>
+      {stale && <Notice tone="warn">These figures may be out of date: {error?.message}</Notice>}
       {late && (
         <Notice tone="warn">Backups are late: the schedule has made no complete one.</Notice>
       )}
@@ -84,9 +94,13 @@ function Status({ cluster }: { cluster: ClusterState }): VNode | null {
 }
 
 function BackupDialog(): VNode {
-  async function run(): Promise<string> {
-    await send("POST", "/backups", {});
-    return "Started a backup.";
+  async function run(): Promise<Result> {
+    const { started } = await send<BackupStart>("POST", "/backups", {});
+    return started === false
+      ? nothingToDo(
+          "A backup was running already, so no other was started. It may lack the latest records.",
+        )
+      : done("Started a backup.");
   }
   return (
     <ActionDialog title="Back up now" action="Start" command={ottla("backup create")} run={run}>

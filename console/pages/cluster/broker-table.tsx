@@ -1,11 +1,12 @@
 import type { VNode } from "preact";
 import { samples } from "../../lib/cluster.ts";
-import type { BrokerState, ClusterState } from "../../lib/cluster-state.ts";
-import { number, size, UNKNOWN } from "../../lib/format.ts";
+import { type BrokerState, type ClusterState, isRestricted, WHY } from "../../lib/cluster-state.ts";
+import { number, size } from "../../lib/format.ts";
 import { href } from "../../lib/router.ts";
 import { DiskMeter } from "../../ui/disk.tsx";
-import { Badge, Meter } from "../../ui/status.tsx";
+import { Badge, Meter, Unknown } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
+import { InSync } from "./figures.tsx";
 
 const STATES = {
   alive: ["good", "Alive"],
@@ -32,9 +33,10 @@ export function BrokerBadge({ broker }: { broker: BrokerState }): VNode {
 export function BrokerTable({ cluster }: { cluster: ClusterState }): VNode {
   const rates = cluster.stale ? undefined : samples.value.at(-1)?.brokers;
   const mostLeaders = Math.max(...cluster.brokers.map(({ leaders }) => leaders));
-  const rate = ({ id }: BrokerState, name: "bytesIn" | "bytesOut"): string => {
+  const unknown = <Unknown why={isRestricted(cluster) ? WHY.restricted : WHY.silent} />;
+  const rate = ({ id }: BrokerState, name: "bytesIn" | "bytesOut"): VNode | string => {
     const value = rates?.get(id)?.[name];
-    return value === undefined ? UNKNOWN : `${size(value)}/s`;
+    return value === undefined ? unknown : `${size(value)}/s`;
   };
   return (
     <Table
@@ -86,12 +88,10 @@ export function BrokerTable({ cluster }: { cluster: ClusterState }): VNode {
         },
         {
           title: "In sync",
-          sort: (row) => row.inSyncReplicas,
+          sort: (row) => row.inSyncReplicas ?? undefined,
           number: true,
           cell: ({ inSyncReplicas, replicas }) => (
-            <>
-              {number(inSyncReplicas)} <span class="soft">/ {number(replicas)}</span>
-            </>
+            <InSync inSync={inSyncReplicas} replicas={replicas} />
           ),
         },
         {
@@ -99,7 +99,7 @@ export function BrokerTable({ cluster }: { cluster: ClusterState }): VNode {
           sort: ({ disk }) => disk?.share,
           number: true,
           wideOnly: true,
-          cell: ({ disk }) => (disk ? <DiskMeter disk={disk} /> : UNKNOWN),
+          cell: ({ disk }) => (disk ? <DiskMeter disk={disk} /> : unknown),
         },
         {
           title: "In",

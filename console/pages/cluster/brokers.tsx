@@ -1,21 +1,23 @@
 /** The list of the brokers, and the page of one broker. */
 import type { VNode } from "preact";
+import { fencedAdvice } from "../../../src/api/services/inspect/broker-conditions.ts";
 import { path } from "../../lib/api.ts";
 import { ottla, useClusterState } from "../../lib/cluster.ts";
-import type { BrokerState } from "../../lib/cluster-state.ts";
+import { type BrokerState, type ClusterState, isRestricted, WHY } from "../../lib/cluster-state.ts";
 import type { LogDirs, Settings } from "../../lib/contract.ts";
 import { count, number, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { useRights } from "../../lib/rights.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { href, param, segments, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card, Facts, Page, Stats } from "../../ui/layout.tsx";
 import { Needs } from "../../ui/needs.tsx";
 import { Loaded, NotFound, Withheld } from "../../ui/states.tsx";
-import { Badge, Notice } from "../../ui/status.tsx";
+import { Badge, Notice, Unknown } from "../../ui/status.tsx";
 import { SettingsList } from "../settings.tsx";
 import { BrokerBadge, BrokerTable } from "./broker-table.tsx";
+import { IfTopicsHidden, SyncCount } from "./figures.tsx";
 import { JobCard } from "./job.tsx";
 import { Machines } from "./machines.tsx";
 import { PlanDialog } from "./plan-dialog.tsx";
@@ -34,11 +36,7 @@ export function BrokersSection(): VNode {
     const broker = resource.value.brokers.find((each) => String(each.id) === id);
     if (broker)
       return (
-        <BrokerPage
-          key={id}
-          broker={broker}
-          controller={broker.id === resource.value.controllerId}
-        />
+        <BrokerPage key={id} broker={broker} cluster={resource.value} error={resource.error} />
       );
     return (
       <NotFound title="Broker not found" back={BACK}>
@@ -50,11 +48,7 @@ export function BrokersSection(): VNode {
     <Page
       title="Brokers"
       summary="Brokers store the partitions. A quorum of them keeps the cluster's metadata."
-      actions={
-        may("describe") && (
-          <Button label="Rebalance" onClick={() => setParams({ dialog: "rebalance" })} />
-        )
-      }
+      actions={<PlanButton label="Rebalance" dialog="rebalance" />}
     >
       <Loaded resource={resource}>
         {(cluster) => (
@@ -65,6 +59,7 @@ export function BrokersSection(): VNode {
               <BrokerTable cluster={cluster} />
               <Withheld what="each broker's traffic" />
             </Card>
+            <IfTopicsHidden cluster={cluster} />
             <Machines cluster={cluster} />
             <Quorum cluster={cluster} />
             <Command line={ottla("cluster describe")} />
@@ -76,23 +71,32 @@ export function BrokersSection(): VNode {
   );
 }
 
-function BrokerPage({ broker, controller }: { broker: BrokerState; controller: boolean }): VNode {
-  const { id, endpoints, metadataVersions: versions } = broker;
-  const { may } = useRights("cluster");
-  const isFenced = broker.state === "fenced";
+/** A preview needs only Describe. */
+function PlanButton({ label, dialog }: { label: string; dialog: string }): VNode | null {
+  const { isKnown, may } = useRights("cluster");
+  if (!isKnown) return null;
+  const unavailable = may("describe") ? undefined : needs("describe", "cluster");
+  return <Button label={label} unavailable={unavailable} onClick={() => setParams({ dialog })} />;
+}
+
+function BrokerPage(props: {
+  broker: BrokerState;
+  cluster: ClusterState;
+  error: Error | undefined;
+}): VNode {
+  const { broker, cluster } = props;
+  const { id, endpoints, metadataVersions: versions, traffic } = broker;
+  const isDown = broker.state === "fenced" || broker.state === "silent";
+  const unknown = <Unknown why={isRestricted(cluster) ? WHY.restricted : WHY.silent} />;
   return (
     <Page
       title={`Broker ${id}`}
       back={BACK}
-      actions={
-        may("describe") && (
-          <Button label="Decommission" onClick={() => setParams({ dialog: "decommission" })} />
-        )
-      }
+      actions={<PlanButton label="Decommission" dialog="decommission" />}
       badges={
         <>
           <BrokerBadge broker={broker} />
-          {controller && <Badge tone="info">Controller</Badge>}
+          {id === cluster.controllerId && <Badge tone="info">Controller</Badge>}
         </>
       }
       summary={[
@@ -104,53 +108,56 @@ function BrokerPage({ broker, controller }: { broker: BrokerState; controller: b
         .filter(Boolean)
         .join(" · ")}
     >
-      {isFenced && (
-        <Notice tone="warn">
-          This broker has stopped, is starting, or cannot reach the controller. Its log directories
-          and settings appear when it is back.
-        </Notice>
-      )}
-      {broker.refusal && (
-        <Notice tone="warn">
-          This broker is up, but refuses your requests: {broker.refusal.message}.
-        </Notice>
-      )}
-      <Stats
-        stats={[
-          { label: "Leaders", value: number(broker.leaders) },
-          {
-            label: "Replicas in sync",
-            value: number(broker.inSyncReplicas),
-            unit: `of ${number(broker.replicas)}`,
-          },
-          { label: "Received since start", value: size(broker.traffic?.bytesIn) },
-          { label: "Sent since start", value: size(broker.traffic?.bytesOut) },
-        ]}
-      />
-      <div class="columns">
-        <Card title="Listeners" padded>
-          <Facts
-            facts={Object.fromEntries(
-              endpoints.map(({ name, host, port }) => [
-                name,
-                <code key={name}>
-                  {host}:{port}
-                </code>,
-              ]),
-            )}
-          />
-        </Card>
-        {!isFenced && (
-          <Needs operation="describe" type="cluster" title="Log directories">
-            <LogDirectories id={id} />
+      <MarkedIfStale cluster={cluster} error={props.error}>
+        {isDown && (
+          <Notice tone="warn">
+            This broker has stopped, is starting, or cannot reach the other brokers.{" "}
+            {fencedAdvice(id)} Its log directories and settings appear when it is back.
+          </Notice>
+        )}
+        {broker.refusal && (
+          <Notice tone="warn">
+            This broker is up, but refuses your requests: {broker.refusal.message}.
+          </Notice>
+        )}
+        <Stats
+          stats={[
+            { label: "Leaders", value: number(broker.leaders) },
+            {
+              label: "Replicas in sync",
+              value: <SyncCount value={broker.inSyncReplicas} />,
+              unit: `of ${number(broker.replicas)}`,
+            },
+            { label: "Received since start", value: traffic ? size(traffic.bytesIn) : unknown },
+            { label: "Sent since start", value: traffic ? size(traffic.bytesOut) : unknown },
+          ]}
+        />
+        <IfTopicsHidden cluster={cluster} />
+        <div class="columns">
+          <Card title="Listeners" padded>
+            <Facts
+              facts={Object.fromEntries(
+                endpoints.map(({ name, host, port }) => [
+                  name,
+                  <code key={name}>
+                    {host}:{port}
+                  </code>,
+                ]),
+              )}
+            />
+          </Card>
+          {!isDown && (
+            <Needs operation="describe" type="cluster" title="Log directories">
+              <LogDirectories id={id} />
+            </Needs>
+          )}
+        </div>
+        {!isDown && (
+          <Needs operation="describe-configs" type="cluster" title="Settings">
+            <BrokerSettings id={id} />
           </Needs>
         )}
-      </div>
-      {!isFenced && (
-        <Needs operation="describe-configs" type="cluster" title="Settings">
-          <BrokerSettings id={id} />
-        </Needs>
-      )}
+      </MarkedIfStale>
       {param("dialog") === "decommission" && <PlanDialog broker={broker} />}
     </Page>
   );
@@ -161,13 +168,13 @@ function LogDirectories({ id }: { id: number }): VNode {
   return (
     <Card title="Log directories" padded>
       <Loaded resource={directories}>
-        {({ logDirs }) =>
+        {({ logDirs, topicsHidden }) =>
           logDirs.map((each) => (
             <Facts
               key={each.path}
               facts={{
                 Path: <code>{each.path}</code>,
-                Holds: `${size(each.sizeBytes)} in ${count(each.replicas, "replica")}`,
+                Holds: holdings(each, topicsHidden),
                 Free: `${size(each.usableBytes)} of ${size(each.totalBytes)}`,
               }}
             />
@@ -176,6 +183,16 @@ function LogDirectories({ id }: { id: number }): VNode {
       </Loaded>
     </Card>
   );
+}
+
+function holdings(
+  { replicas, sizeBytes }: LogDirs["logDirs"][number],
+  topicsHidden: boolean,
+): string {
+  const visible = `${size(sizeBytes)} in ${count(replicas, "replica")}`;
+  if (!topicsHidden) return visible;
+  const hidden = "Topics that you may not describe are hidden.";
+  return replicas === 0 ? hidden : `At least ${visible}. ${hidden}`;
 }
 
 function BrokerSettings({ id }: { id: number }): VNode {

@@ -2,15 +2,21 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useClusterState } from "../../lib/cluster.ts";
-import type { ClusterState, SampledBrokers } from "../../lib/cluster-state.ts";
-import { count, number, UNKNOWN } from "../../lib/format.ts";
+import {
+  type ClusterState,
+  isRestricted,
+  type SampledBrokers,
+  WHY,
+} from "../../lib/cluster-state.ts";
+import { count, number } from "../../lib/format.ts";
 import { href, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Card, Page, Stats } from "../../ui/layout.tsx";
 import { Loaded, Withheld } from "../../ui/states.tsx";
-import { Notice } from "../../ui/status.tsx";
+import { Notice, Unknown } from "../../ui/status.tsx";
 import { Backups } from "./backups.tsx";
 import { BrokerTable } from "./broker-table.tsx";
+import { IfTopicsHidden, SyncCount } from "./figures.tsx";
 import { Replication } from "./replication.tsx";
 import { AsOf, MarkedIfStale } from "./stale.tsx";
 import { Throughput } from "./throughput.tsx";
@@ -29,6 +35,7 @@ export function ClusterPage(): VNode {
           <MarkedIfStale cluster={cluster} error={resource.error}>
             {!cluster.stale && <Health cluster={cluster} />}
             <Totals cluster={cluster} />
+            <IfTopicsHidden cluster={cluster} />
             <Replication cluster={cluster} onSample={setSampled} />
             <Throughput cluster={cluster} />
             <Card title="Brokers" aside={<AsOf cluster={cluster} />}>
@@ -45,6 +52,14 @@ export function ClusterPage(): VNode {
 
 function Health({ cluster }: { cluster: ClusterState }): VNode {
   const { problems, brokers, counts } = cluster;
+  if (problems.length === 0 && (cluster.topicsHidden || isRestricted(cluster))) {
+    return (
+      <Notice tone="info">
+        <strong>No problem is visible to you.</strong> Your rights hide{" "}
+        {isRestricted(cluster) ? "the quorum, the disks and other topics" : "some topics"}.
+      </Notice>
+    );
+  }
   if (problems.length === 0) {
     return (
       <Notice tone="good">
@@ -88,15 +103,14 @@ function withLinks(sentence: string, topics: readonly string[]): (string | VNode
 
 function Totals({ cluster: { brokers, counts, stale } }: { cluster: ClusterState }): VNode {
   const alive = brokers.filter(({ state }) => state === "alive").length;
-  const [behind, offline] = stale
-    ? []
-    : [counts.underReplicatedPartitions, counts.offlinePartitions];
+  const { offlinePartitions: offline, underReplicatedPartitions: behind } = counts;
+  const unknown = stale && <Unknown why={WHY.stale} />;
   return (
     <Stats
       stats={[
         {
           label: "Brokers up",
-          value: stale ? UNKNOWN : alive,
+          value: unknown || alive,
           unit: `of ${brokers.length}`,
           tone: !stale && alive < brokers.length ? "warn" : undefined,
         },
@@ -106,8 +120,17 @@ function Totals({ cluster: { brokers, counts, stale } }: { cluster: ClusterState
           value: number(counts.partitions),
           hint: "Includes the partitions of internal topics",
         },
-        { label: "Under-replicated", value: number(behind), tone: behind ? "warn" : undefined },
-        { label: "Offline", value: number(offline), tone: offline ? "bad" : undefined },
+        {
+          label: "Under-replicated",
+          value: unknown || <SyncCount value={behind} />,
+          tone: !stale && behind ? "warn" : undefined,
+        },
+        {
+          label: "Offline",
+          value: unknown || number(offline),
+          hint: "Partitions without a leader that answers",
+          tone: !stale && offline ? "bad" : undefined,
+        },
       ]}
     />
   );

@@ -5,6 +5,7 @@ import { number } from "../../lib/format.ts";
 import { Card } from "../../ui/layout.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
+import { InSync } from "./figures.tsx";
 
 interface Machine {
   readonly name: string;
@@ -54,10 +55,10 @@ export function Machines({ cluster }: { cluster: ClusterState }): VNode | null {
             number: true,
             wideOnly: true,
             cell: (row) => (
-              <>
-                {number(sum(row, "inSyncReplicas"))}{" "}
-                <span class="soft">/ {number(sum(row, "replicas"))}</span>
-              </>
+              <InSync
+                inSync={row.brokers[0]?.inSyncReplicas === null ? null : sum(row, "inSyncReplicas")}
+                replicas={sum(row, "replicas")}
+              />
             ),
           },
         ]}

@@ -1,18 +1,21 @@
 /** The dialog that shows the plan of a rebalance or a decommission, and starts it. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { countMoves, whyNoMoves } from "../../../src/api/services/inspect/plan-wording.ts";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { BrokerState } from "../../lib/cluster-state.ts";
 import type { Plan, PlanResult } from "../../lib/contract.ts";
-import { count, number, size } from "../../lib/format.ts";
+import { number, size } from "../../lib/format.ts";
 import { useResource } from "../../lib/resource.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { href, navigate } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
+import { useWhyNotAlter } from "./alter.ts";
 
 export const MIB = 2 ** 20;
 
@@ -44,11 +47,14 @@ export function PlanDialog({ broker }: { broker?: BrokerState }): VNode {
     { everyMs: Infinity },
   );
   const plan = preview.value?.plan;
-  async function run(): Promise<string> {
+  const whyNot = useWhyNotAlter();
+  async function run(): Promise<Result> {
     const throttleBytesPerSecond = throttle === "" ? undefined : Number(throttle) * MIB;
-    const body = { ...request, execute: true, throttleBytesPerSecond };
+    const body = { ...request, plan, execute: true, throttleBytesPerSecond };
     const { job } = await send<PlanResult>("POST", target, body);
-    return job === null ? "The cluster is balanced." : `Started ${count(job.movesTotal, "move")}.`;
+    if (drains) return done(`Started to decommission ${kind} ${name}.`);
+    if (!job?.movesTotal) return nothingToDo("The planned changes have been made in the meantime.");
+    return done("Started the rebalance.");
   }
   return (
     <ActionDialog
@@ -56,7 +62,12 @@ export function PlanDialog({ broker }: { broker?: BrokerState }): VNode {
       title={drains ? `Decommission ${kind} ${name}` : "Rebalance the cluster"}
       action={drains ? "Decommission" : "Rebalance"}
       danger={drains}
-      disabled={!plan || plan.refusals.length > 0 || (!drains && plan.moves.length === 0)}
+      disabled={
+        whyNot !== undefined ||
+        !plan ||
+        plan.refusals.length > 0 ||
+        (!drains && plan.moves.length === 0)
+      }
       command={ottla(drains ? "cluster decommission" : "cluster rebalance", [], {
         [isWhole ? "machine" : "id"]: name,
         "allow-fewer-racks": allowFewerRacks,
@@ -74,6 +85,7 @@ export function PlanDialog({ broker }: { broker?: BrokerState }): VNode {
         />
       )}
       <Loaded resource={preview}>{(result) => <Preview plan={result.plan} />}</Loaded>
+      {whyNot && <Notice tone="info">You cannot start this plan. {whyNot}</Notice>}
       <ThrottleField value={throttle} onChange={setThrottle} />
       {drains && plan?.brokers.some(({ rack }) => rack !== null) !== false && (
         <Checkbox
@@ -87,7 +99,7 @@ export function PlanDialog({ broker }: { broker?: BrokerState }): VNode {
 }
 
 function Preview({ plan }: { plan: Plan }): VNode {
-  const { brokers, bytes, kind, leaving, moves, refusals, voters, warnings } = plan;
+  const { brokers, bytes, leaving, moves, refusals, voters, warnings } = plan;
   if (refusals.length > 0) {
     return (
       <Notice tone="bad">
@@ -103,7 +115,7 @@ function Preview({ plan }: { plan: Plan }): VNode {
   const column = (title: string, key: "replicas" | "leaders" | "bytes", format = number) => ({
     title,
     number: true,
-    wideOnly: key === "leaders",
+    wideOnly: key === "bytes",
     cell: (broker: Plan["brokers"][number]) => {
       const [before, after] = [format(broker.before[key]), format(broker.after[key])];
       return before === after ? before : `${before} → ${after}`;
@@ -112,12 +124,13 @@ function Preview({ plan }: { plan: Plan }): VNode {
   return (
     <>
       <p>
-        {moves.length === 0 && kind === "rebalance"
-          ? "The cluster is balanced."
-          : `${count(moves.length, "move")}, ${size(bytes)} to copy.`}
+        {moves.length === 0 ? whyNoMoves(plan) : `${countMoves(moves)}, ${size(bytes)} to copy.`}
       </p>
       {leaving && <p>{`Leaving nodes: ${leaving.brokerIds.join(", ")}`}</p>}
       {voters && <p>{`Voters: ${voters.from.join(", ")} → ${voters.to.join(", ")}`}</p>}
+      {voters && (
+        <p class="soft">The voters change at the start, and cancelling does not undo that.</p>
+      )}
       {warnings.map((sentence) => (
         <Notice key={sentence} tone="warn">
           {sentence}

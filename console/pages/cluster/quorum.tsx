@@ -7,6 +7,7 @@ import { type ClusterState, isRestricted } from "../../lib/cluster-state.ts";
 import type { VotersResult } from "../../lib/contract.ts";
 import { duration, number } from "../../lib/format.ts";
 import { useResource } from "../../lib/resource.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { href, param, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
@@ -15,9 +16,11 @@ import { Card } from "../../ui/layout.tsx";
 import { Empty } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
+import { useWhyNotAlter } from "./alter.ts";
 
 export function Quorum({ cluster }: { cluster: ClusterState }): VNode {
   const { brokers, controllerId, quorum, metadataVersion } = cluster;
+  const unavailable = useWhyNotAlter();
   if (isRestricted({ controllerId, quorum })) {
     return (
       <Card title="Controller quorum">
@@ -49,7 +52,11 @@ export function Quorum({ cluster }: { cluster: ClusterState }): VNode {
       aside={
         <>
           <span>{`Epoch ${number(quorum.term)} · High watermark ${number(quorum.commitIndex)} · metadata.version ${metadataVersion}`}</span>
-          <Button label="Change voters" onClick={() => setParams({ dialog: "voters" })} />
+          <Button
+            label="Change voters"
+            unavailable={unavailable}
+            onClick={() => setParams({ dialog: "voters" })}
+          />
         </>
       }
     >
@@ -118,10 +125,12 @@ function VotersDialog({ cluster }: { cluster: ClusterState }): VNode {
     { everyMs: Infinity },
   );
   const plan = check.error === undefined ? check.value : undefined;
-  async function run(confirm: boolean): Promise<string> {
+  async function run(confirm: boolean): Promise<Result> {
     const body = { voterIds: chosen, expectedIds: plan?.from, execute: true, confirm };
-    await send("POST", "/cluster/voters", body);
-    return `The voters are changing to ${chosen.join(", ")}.`;
+    const { from, to } = await send<VotersResult>("POST", "/cluster/voters", body);
+    return from.join() === to.join()
+      ? nothingToDo(`The voters are ${to.join(", ")} already.`)
+      : done(`The voters are changing to ${to.join(", ")}.`);
   }
   return (
     <ActionDialog
@@ -132,6 +141,7 @@ function VotersDialog({ cluster }: { cluster: ClusterState }): VNode {
       run={run}
     >
       <p>No node restarts. A new voter catches up before it votes.</p>
+      {plan && <p>{`Voters: ${plan.from.join(", ")} → ${plan.to.join(", ")}`}</p>}
       <div class="row">
         {ids.map((id) => (
           <Checkbox

@@ -15,7 +15,7 @@ import { Button } from "../../ui/button.tsx";
 import { Select } from "../../ui/fields.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Empty, Loading } from "../../ui/states.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { Badge, Unknown } from "../../ui/status.tsx";
 import { AsOf } from "./stale.tsx";
 
 const PARTITIONS_COUNT = 6;
@@ -30,7 +30,8 @@ export function Replication(props: {
   const { cluster, onSample } = props;
   const [paused, setPaused] = useState(false);
   const topics = useApi<TopicPage>("/topics", {}, LISTS_EVERY_MS);
-  const groups = useApi<GroupPage>("/groups", {}, LISTS_EVERY_MS).value?.groups ?? [];
+  const groupPage = useApi<GroupPage>("/groups", {}, LISTS_EVERY_MS).value;
+  const groups = groupPage?.groups ?? [];
   const listed = topics.value?.topics ?? [];
   const largest = listed.toSorted((left, right) => right.partitions - left.partitions);
   const read = largest.find(({ name }) => groups.some(({ topics }) => topics.includes(name)));
@@ -43,9 +44,8 @@ export function Replication(props: {
   const sampled = live.isLive ? frame?.brokers : undefined;
   useLayoutEffect(() => onSample(sampled), [JSON.stringify(sampled)]);
   if (topic === undefined) {
-    return (
-      <Card title="Replication">{topics.value || topics.error ? <NoTopic /> : <Loading />}</Card>
-    );
+    const waiting = topics.error ? <NoPicture error={topics.error} /> : <Loading />;
+    return <Card title="Replication">{topics.value ? <NoTopic /> : waiting}</Card>;
   }
   const topicNames = new Set([...listed.map(({ name }) => name), topic]);
   const choose = (changes: Parameters<typeof setParams>[0]): void => {
@@ -89,6 +89,10 @@ export function Replication(props: {
       </Card>
     );
   }
+  const isGroupKnown =
+    group === undefined
+      ? groupPage !== undefined && !cluster.topicsHidden && cluster.counts.offlinePartitions === 0
+      : frame.group !== null;
   const end = Math.min(offset + PARTITIONS_COUNT, frame.total);
   return (
     <Card title="Replication" aside={controls}>
@@ -100,6 +104,11 @@ export function Replication(props: {
           ...cluster.controllers.map((node) => ({ ...node, isControllerOnly: true })),
         ]}
         isPaused={paused}
+        noConsumer={
+          isGroupKnown ? undefined : (
+            <Unknown why="The groups could not be read, or your rights may hide some." />
+          )
+        }
       />
       {(frame.total > PARTITIONS_COUNT || offset > 0) && (
         <div class="card-footer">

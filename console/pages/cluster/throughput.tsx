@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { named } from "../../../src/core/base/text.ts";
 import { samples } from "../../lib/cluster.ts";
 import { type ClusterState, isRestricted } from "../../lib/cluster-state.ts";
 import { compact, dateTime, number, size } from "../../lib/format.ts";
@@ -25,6 +26,9 @@ export function Throughput({ cluster }: { cluster: ClusterState }): VNode {
       samples.value.map((sample) => ({ time: sample.time, value: totalRate(sample, series.name) })),
     [samples.value, series],
   );
+  const rates = samples.value.at(-1)?.brokers;
+  const missing = cluster.brokers.filter(({ id, state }) => state !== "fenced" && !rates?.has(id));
+  const isPartial = !hovered && missing.length > 0 && Boolean(rates?.size);
   const choose = (label: string): void =>
     setParams({ chart: SERIES.find((each) => each.label === label)?.name });
   if (isRestricted(cluster)) {
@@ -53,6 +57,11 @@ export function Throughput({ cluster }: { cluster: ClusterState }): VNode {
         <strong>{series.format((hovered ?? points.at(-1))?.value)}</strong>{" "}
         <span class="soft">
           {series.unit}
+          {isPartial &&
+            `, without ${named(
+              "broker",
+              missing.map(({ id }) => id),
+            )}`}
           {hovered && ` at ${dateTime(hovered.time).slice(11, 19)}`}
         </span>
       </p>

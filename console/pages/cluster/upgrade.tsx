@@ -5,17 +5,20 @@ import { ottla } from "../../lib/cluster.ts";
 import type { ClusterState } from "../../lib/cluster-state.ts";
 import type { UpgradeResult } from "../../lib/contract.ts";
 import { useResource } from "../../lib/resource.ts";
+import { done, nothingToDo, type Result, warn } from "../../lib/results.ts";
 import { param, setParams, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
+import { useWhyNotAlter } from "./alter.ts";
 
 export function Upgrade({
   cluster: { brokers, metadataVersion },
 }: {
   cluster: ClusterState;
 }): VNode {
+  const unavailable = useWhyNotAlter();
   const highest = Math.max(...brokers.map(({ metadataVersions }) => metadataVersions?.max ?? 0));
   return (
     <>
@@ -26,7 +29,11 @@ export function Upgrade({
               The cluster is at metadata.version {metadataVersion}. Level {highest} is available
               once every broker runs the new release.
             </p>
-            <Button label="Upgrade" onClick={() => setParams({ dialog: "upgrade" })} />
+            <Button
+              label="Upgrade"
+              unavailable={unavailable}
+              onClick={() => setParams({ dialog: "upgrade" })}
+            />
           </div>
         </Notice>
       )}
@@ -41,9 +48,19 @@ function UpgradeDialog(): VNode {
   });
   const { metadataVersion, previousMetadataVersion } = check.value ?? {};
   const { dormantTieringTopics, topicsWithoutSpareReplica } = check.value ?? {};
-  async function run(): Promise<string> {
-    await send("POST", "/cluster/upgrade", { metadataVersion, execute: true });
-    return `Raised metadata.version to ${metadataVersion}.`;
+  async function run(): Promise<Result> {
+    const body = { metadataVersion, execute: true };
+    const result = await send<UpgradeResult>("POST", "/cluster/upgrade", body);
+    const { metadataVersion: level, topicsWithoutSpareReplica: tight = [] } = result;
+    const unseen = tight.filter((topic) => !topicsWithoutSpareReplica?.includes(topic));
+    if (unseen.length > 0) {
+      warn(
+        `These topics now refuse writes while one of their brokers restarts: ${unseen.join(", ")}.`,
+      );
+    }
+    return level === result.previousMetadataVersion
+      ? nothingToDo(`metadata.version is ${level} already.`)
+      : done(`Raised metadata.version to ${level}.`);
   }
   return (
     <ActionDialog

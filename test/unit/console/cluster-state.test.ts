@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { clusterState, type Evidence } from "../../../console/lib/cluster-state.ts";
 import type { Cluster } from "../../../console/lib/contract.ts";
+import { silenceProblem } from "../../../src/api/services/inspect/broker-conditions.ts";
 
 const refusal = {
   code: "CLUSTER_AUTHORIZATION_FAILED",
@@ -23,7 +24,9 @@ function shown(
     traffic: answering.includes(id) ? traffic : null,
     refusal: refusing.includes(id) ? refusal : undefined,
   }));
-  const cluster = { answeredBy: 1, brokers, problems: [] } as unknown as Cluster;
+  const silent = brokers.filter(({ refusal, traffic }) => !refusal && !traffic);
+  const problems = answering.length === 0 ? [] : silent.map(({ id }) => silenceProblem(id));
+  const cluster = { answeredBy: 1, brokers, problems } as unknown as Cluster;
   const state = clusterState(cluster, { online: true, failed: false, ...evidence });
   return {
     stale: state.stale,
@@ -37,7 +40,7 @@ describe("the state of the cluster", () => {
     expect(shown([1, 3])).toEqual({
       stale: false,
       states: "alive,silent,alive",
-      problems: ["Broker 2 does not answer."],
+      problems: [silenceProblem(2).sentence],
     });
   });
 

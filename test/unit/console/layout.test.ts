@@ -6,7 +6,7 @@ const GIB = 1024 ** 3;
 
 function disk(usableGib: number, totalGib = 100, offline = false): DiskUse {
   const sizes = { totalBytes: totalGib * GIB, usableBytes: usableGib * GIB };
-  return diskUse({ brokerId: 1, path: "/data", offline, ...sizes });
+  return diskUse({ brokerId: 1, path: "/data", offline, ...sizes })!;
 }
 
 /** Each letter is the machine of one node. A capital is a controller-only node. */

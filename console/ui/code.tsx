@@ -1,6 +1,7 @@
 /** Text in a fixed-width font, with a button that copies it. */
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { whatToFillIn } from "../lib/credentials.ts";
 import { printable } from "../lib/format.ts";
 import type { Token } from "../lib/json-text.ts";
 import { Button } from "./button.tsx";
@@ -55,7 +56,7 @@ export function Code(props: {
 export function Command({ line }: { line: string }): VNode {
   // A browser would otherwise break a line after a dash within an option.
   const parts = printable(line).split(/(?<= )(-[a-z-]+)/);
-  return (
+  const code = (
     <Code kind="command" label="command" text={line}>
       {parts.map((part, index) =>
         index % 2 === 0 ? (
@@ -67,6 +68,14 @@ export function Command({ line }: { line: string }): VNode {
         ),
       )}
     </Code>
+  );
+  const advice = whatToFillIn(line);
+  if (advice.length === 0) return code;
+  return (
+    <div>
+      {code}
+      <p class="soft small">{advice.join(" ")}</p>
+    </div>
   );
 }
 

@@ -17,11 +17,14 @@ export interface Login {
   readonly mechanism: string | null;
 }
 
-/** One sentence for each placeholder in a command or a program. */
+/** One sentence for each thing that a command or a program lacks. */
 export function whatToFillIn(text: string): readonly string[] {
-  return Object.entries(PLACEHOLDERS)
+  const advice = Object.entries(PLACEHOLDERS)
     .filter(([word]) => text.includes(word))
     .map(([word, meaning]) => `Replace ${word} with ${meaning}.`);
+  // In a pipeline, the command cannot ask for the password.
+  const cannotAsk = /\| ottla .* --username (?!.* --password-file )/.test(text);
+  return cannotAsk ? [...advice, "Set OTTLA_PASSWORD to your password first."] : advice;
 }
 
 export const caFileOf = ({ caFile }: Pick<ClientSecurity, "caFile">): string =>

@@ -138,10 +138,9 @@ function Instructions(props: {
   const snippet = client.snippet(target);
   const { passwordFile } = security;
   const password = passwordFile === null ? "'your password'" : `"$(cat ${quote(passwordFile)})"`;
-  const needsPassword = /OTTLA_PASSWORD|--username(?!.* --password-file)/.test(snippet);
   const steps: (Step | false | undefined)[] = [
     ...(client.install?.(target) ?? []),
-    needsPassword && {
+    snippet.includes("OTTLA_PASSWORD") && {
       about: `Set the password of ${login?.user ?? "the user"}:`,
       code: `export OTTLA_PASSWORD=${password}`,
     },

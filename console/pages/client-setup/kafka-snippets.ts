@@ -58,7 +58,7 @@ producer = Producer(connection)
 producer.produce(${text(target.topic)}, key="alice", value="hello")
 producer.flush()
 
-consumer = Consumer({**connection, "group.id": "demo", "auto.offset.reset": "earliest"})
+consumer = Consumer({**connection, "group.id": "demo-python", "auto.offset.reset": "earliest"})
 consumer.subscribe([${text(target.topic)}])
 while True:
     message = consumer.poll(1.0)
@@ -96,7 +96,7 @@ const GO: Client = {
       caFile && "        kgo.DialTLSConfig(&tls.Config{RootCAs: roots}),",
       login &&
         `        kgo.SASL(${sasl}.Auth{User: ${text(login.user)}, Pass: os.Getenv("OTTLA_PASSWORD")}.${method}()),`,
-      `        kgo.ConsumerGroup("demo"),
+      `        kgo.ConsumerGroup("demo-go"),
         kgo.ConsumeTopics(${text(topic)}),
     )
     if err != nil {
@@ -142,7 +142,7 @@ const JAVA: Client = {
     const { caFile, login, topic } = target;
     const settings = commonSettings(target);
     if (caFile) settings.push(["ssl.truststore.type", "PEM"], ["ssl.truststore.location", caFile]);
-    settings.push(["group.id", "demo"], ["auto.offset.reset", "earliest"]);
+    settings.push(["group.id", "demo-java"], ["auto.offset.reset", "earliest"]);
     const module = login?.mechanism === "PLAIN" ? "plain.Plain" : "scram.Scram";
     return `import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;

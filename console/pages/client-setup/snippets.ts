@@ -37,7 +37,7 @@ const producer = new Producer(connection);
 await producer.send({ topic: ${text(topic)}, key: "alice", value: "hello" });
 await producer.close();
 
-const consumer = new Consumer({ ...connection, groupId: "demo" });
+const consumer = new Consumer({ ...connection, groupId: "demo-node" });
 await consumer.subscribe({ topics: [${text(topic)}] });
 for await (const { partition, offset, value } of consumer) {
   console.log(partition, offset, value && Buffer.from(value).toString());

@@ -61,8 +61,9 @@ describe("the picture's layout", () => {
 
 describe("disk use", () => {
   it("follows the thresholds of the alerts", () => {
-    const disks = [disk(16), disk(14), disk(0.3), disk(0, 0, true), disk(0, 0)];
-    expect(disks.map(({ state }) => state)).toEqual(["fine", "filling", "full", "offline", "fine"]);
+    const disks = [disk(16), disk(14), disk(0.3), disk(0, 0, true)];
+    expect(disks.map(({ state }) => state)).toEqual(["fine", "filling", "full", "offline"]);
+    expect(disk(0, 0)).toBeUndefined();
   });
 
   it("picks the worst disk, even if it is not the fullest by share", () => {

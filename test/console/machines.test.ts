@@ -180,7 +180,7 @@ it("shows no disks to a user without the right, and says when the topic is refus
   const requested: string[] = [];
   page.on("request", (request) => requested.push(request.url()));
   await logIn("carol", PASSWORD);
-  await shows("The cluster is healthy.");
+  await shows("No problem is visible to you.");
   expect(await page.locator(".picture-host").allInnerTexts()).toEqual(MACHINES);
   await admin.deleteAcls([acl]);
   await shows("You have no access to this topic");

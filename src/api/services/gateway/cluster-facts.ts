@@ -17,7 +17,6 @@ import { listUncopied } from "../../../core/model/uncopied.ts";
 import type { TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
-import { withoutSilent } from "../inspect/cluster-tally.ts";
 
 /** Operators look at the cluster during an outage, so a silent peer may cost only this long. */
 export const PATIENCE_MS = 1_000;
@@ -82,7 +81,7 @@ export function clusterFacts(
       : broker.controllerId() >= 0,
     brokers: [...image.brokers.values()].sort((left, right) => left.id - right.id),
     silentIds: reports.silentIds,
-    topics: withoutSilent(topics, reports.silentIds),
+    topics,
     minIsrOf: (topic: string) => configuredMinIsr(image, topic),
     reports: reports.totals,
     badlySpreadTopics: badlySpreadTopics(image),

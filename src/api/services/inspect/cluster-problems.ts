@@ -10,7 +10,12 @@ import {
   setAsideProblem,
   silenceProblem,
 } from "./broker-conditions.ts";
-import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
+import {
+  type BrokerState,
+  type PartitionState,
+  type TopicState,
+  withoutSilent,
+} from "./cluster-tally.ts";
 import {
   type DifferingSetting,
   settingProblems,
@@ -25,7 +30,6 @@ export interface ClusterState {
   readonly brokers: readonly (BrokerState & { readonly directories?: readonly string[] })[];
   /** The brokers that are not fenced, and do not answer. Default: none. */
   readonly silentIds?: readonly number[];
-  /** As `withoutSilent` returns them. */
   readonly topics: readonly TopicState[];
   /** The topic's `min.insync.replicas`. */
   readonly minIsrOf: (topic: string) => number;
@@ -54,8 +58,9 @@ interface BrokerReport {
 
 const NAMED_COUNT = 5;
 
-export function clusterProblems(state: ClusterState): readonly ClusterProblem[] {
-  const { silentIds = [] } = state;
+export function clusterProblems(reported: ClusterState): readonly ClusterProblem[] {
+  const { silentIds = [] } = reported;
+  const state = { ...reported, topics: withoutSilent(reported.topics, silentIds) };
   const problems: ClusterProblem[] = [];
   if (!state.hasController) {
     const voters = state.storedVoterIds ? named("voter", state.storedVoterIds) : "the voters";

@@ -11,7 +11,7 @@ import {
   PATIENCE_MS,
 } from "../../../services/gateway/cluster-facts.ts";
 import { clusterProblems, underMinIsr } from "../../../services/inspect/cluster-problems.ts";
-import { lagOf, stateOf, tally } from "../../../services/inspect/cluster-tally.ts";
+import { lagOf, stateOf, tally, withoutSilent } from "../../../services/inspect/cluster-tally.ts";
 import { errorBody, HttpError, shown } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
 import { Cluster, type Disk, Disks, LogDirs } from "../cluster-contract.ts";
@@ -123,7 +123,8 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
   }
   const nowMs = context.ports.clock.wallMs();
   const state = clusterFacts(broker, { reports, quorum: quorum ?? undefined, nowMs });
-  const { brokers, topics } = state;
+  const { brokers } = state;
+  const topics = withoutSilent(state.topics, state.silentIds);
   const counted = tally(topics);
   // Only a controller takes a replica that falls behind out of the ISR.
   const ifCurrent = (figure: number) => (state.hasController ? figure : null);
@@ -162,7 +163,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
       topics: topics.filter(({ name }) => !countsAsInternal(name, image.metadataVersion)).length,
       partitions: counted.partitionsCount,
       underReplicatedPartitions: ifCurrent(counted.underReplicatedCount),
-      underMinIsrPartitions: ifCurrent(underMinIsr(state).partitionsCount),
+      underMinIsrPartitions: ifCurrent(underMinIsr({ ...state, topics }).partitionsCount),
       offlinePartitions: counted.offlineCount,
     },
     topicsHidden: broker.brokersWithHiddenReplicas().size > 0,

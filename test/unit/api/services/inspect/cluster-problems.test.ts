@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { conditionOf } from "../../../../../src/api/services/inspect/broker-conditions.ts";
 import { clusterProblems } from "../../../../../src/api/services/inspect/cluster-problems.ts";
-import { withoutSilent } from "../../../../../src/api/services/inspect/cluster-tally.ts";
 
 const broker = (id: number, fenced = false) => ({ id, fenced, inControlledShutdown: false });
 const topic = (name: string, leader: number, isr: number[], replicas = [1, 2, 3]) => ({
@@ -39,12 +38,11 @@ test("errors come before warnings, and many topics are counted instead of named"
 });
 
 test("a silent broker leads nothing, and is in no ISR", () => {
-  const silentIds = [2, 3];
   const problems = clusterProblems({
     hasController: false,
     brokers: [broker(1), broker(2), broker(3)],
-    silentIds,
-    topics: withoutSilent([topic("lost", 2, [1, 2, 3]), topic("thin", 1, [1, 2, 3])], silentIds),
+    silentIds: [2, 3],
+    topics: [topic("lost", 2, [1, 2, 3]), topic("thin", 1, [1, 2, 3])],
     minIsrOf: () => 2,
   });
   expect(problems.map(({ brokerId, kind, topics }) => `${kind} ${brokerId ?? topics}`)).toEqual([

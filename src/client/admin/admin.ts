@@ -1020,15 +1020,22 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Schedules a record, or replaces the topic's pending one with that id. */
-  async createSchedule(schedule: schedules.NewSchedule, options: CallOptions = {}): Promise<void> {
+  /**
+   * Schedules a record, or replaces the topic's pending one with that id. If `duplicate` is true, a record
+   * with this id and `deliverAt` was delivered before, and nothing was stored.
+   */
+  async createSchedule(
+    schedule: schedules.NewSchedule,
+    options: CallOptions = {},
+  ): Promise<{ readonly duplicate: boolean }> {
     schedules.scheduleName(schedule, "schedule");
     checkJobOptions(Object(options), { call: "createSchedule()", known: {} });
-    await this.#run(parse.callOptions(options), ({ signal, timeoutMs }) => {
+    const { duplicate } = await this.#run(parse.callOptions(options), ({ signal, timeoutMs }) => {
       this.#producer ??= new Producer({ ...this.#options, maxRequestSize: LIMITS.batchBytes });
       const sent = this.#producer.send(schedule, { signal });
       return schedules.within(this.#cluster, sent, timeoutMs);
     });
+    return { duplicate: duplicate === true };
   }
 
   /**

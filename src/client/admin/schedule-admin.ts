@@ -160,11 +160,11 @@ export async function cancelSchedule(
   return { cancelled };
 }
 
-export function within(
+export function within<Result>(
   cluster: ClusterClient,
-  sent: Promise<unknown>,
+  sent: Promise<Result>,
   timeoutMs: number,
-): Promise<unknown> {
+): Promise<Result> {
   return new Promise((resolve, reject) => {
     const message = `no acknowledgement within ${timeoutMs} ms; the record may still be scheduled`;
     const timer = cluster.environment.timers.after(Math.max(0, timeoutMs), () =>

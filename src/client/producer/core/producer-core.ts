@@ -441,10 +441,7 @@ export class ProducerCore<Attachment> {
       this.#settle(batch, { baseOffset, logAppendTimeMs });
       return;
     }
-    const refusal = new OttlaError(
-      error.code,
-      `${queue.topic}-${queue.partition}: ${error.message}`,
-    );
+    const refusal = new OttlaError(error.code, placed(queue, error.message));
     if (this.#options.transactional === true && this.#isSequenceRefusal(batch, error.code)) {
       // A new identity would undo fencing, so the batch fails, and its transaction aborts.
       const isOvertaken = error.code !== "INVALID_PRODUCER_EPOCH" && !queue.isHead(batch);
@@ -694,7 +691,10 @@ export class ProducerCore<Attachment> {
         queue.lastError === undefined
           ? ""
           : `; the last error was ${queue.lastError.code}: ${queue.lastError.message}`;
-      const message = `${queue.topic}-${queue.partition}: not acknowledged within deliveryTimeoutMs=${deliveryTimeoutMs}${why}`;
+      const message = placed(
+        queue,
+        `not acknowledged within deliveryTimeoutMs=${deliveryTimeoutMs}${why}`,
+      );
       this.#fail(oldest, new OttlaError("DELIVERY_TIMED_OUT", message, { cause: queue.lastError }));
     }
   }
@@ -878,4 +878,10 @@ function oldestOf<Attachment>(
     return sent.place.order < again.place.order ? sent : again;
   }
   return sent ?? again ?? queue.sealed[0] ?? queue.open;
+}
+
+/** The sender of a scheduled record chose neither its partition of `__scheduled` nor its place in a batch. */
+function placed(queue: { topic: string; partition: number }, message: string): string {
+  if (queue.topic === SCHEDULED_TOPIC) return message.replace(/^record \d+: /, "");
+  return `${queue.topic}-${queue.partition}: ${message}`;
 }

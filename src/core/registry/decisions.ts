@@ -15,6 +15,7 @@ import {
   subjectsIn,
 } from "./queries.ts";
 import { highestIdRecord, scopeRecord, versionKey, versionRecord } from "./records.ts";
+import { checkRevision } from "./revision.ts";
 import type { RegistryState } from "./state.ts";
 import { checkSubject, contextOf, qualify } from "./subjects.ts";
 import type { Decision, LogRecord, Scope, SimpleChange, Submission, Version } from "./types.ts";
@@ -24,8 +25,10 @@ type Of<Kind> = Extract<SimpleChange, { kind: Kind }>;
 export function decide(state: RegistryState, change: SimpleChange): Decision {
   switch (change.kind) {
     case "deleteSubject":
+      checkRevision(state, change);
       return deleteSubject(state, change);
     case "deleteVersion":
+      checkRevision(state, change);
       return deleteVersion(state, change);
     case "setConfig": {
       const { config, scope } = change;

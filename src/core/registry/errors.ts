@@ -1,5 +1,5 @@
 /** Confluent's error codes. The HTTP status is the first three digits. */
-import { OttlaError } from "../model/errors.ts";
+import { type ErrorCode, OttlaError } from "../model/errors.ts";
 
 export const REGISTRY_CODES = {
   forbidden: 40301,
@@ -13,6 +13,8 @@ export const REGISTRY_CODES = {
   noSubjectConfig: 40408,
   noSubjectMode: 40409,
   incompatible: 40901,
+  /** Only Ottla has this code. */
+  outdated: 40990,
   invalidSchema: 42201,
   invalidVersion: 42202,
   invalidConfig: 42203,
@@ -30,6 +32,11 @@ export const REGISTRY_CODES = {
 
 export type RegistryProblem = keyof typeof REGISTRY_CODES;
 
+const OWN_CODES: Partial<Record<RegistryProblem, ErrorCode>> = {
+  forbidden: "SUBJECT_AUTHORIZATION_FAILED",
+  outdated: "PREVIEW_OUTDATED",
+};
+
 export class RegistryError extends OttlaError {
   readonly problem: RegistryProblem;
   readonly registryCode: number;
@@ -39,7 +46,7 @@ export class RegistryError extends OttlaError {
   constructor(problem: RegistryProblem, message: string, otherSubject?: string) {
     const registryCode = REGISTRY_CODES[problem];
     const code = registryCode < 50_000 ? "INVALID_REQUEST" : "LEADER_NOT_AVAILABLE";
-    super(problem === "forbidden" ? "SUBJECT_AUTHORIZATION_FAILED" : code, message);
+    super(OWN_CODES[problem] ?? code, message);
     this.problem = problem;
     this.otherSubject = otherSubject;
     this.registryCode = registryCode;

@@ -88,15 +88,17 @@ export type Change =
   | { readonly kind: "adopt" }
   | SimpleChange;
 
+export interface Deletion {
+  readonly subject: string;
+  readonly permanent: boolean;
+  /** The deletion is refused unless the subject still has this revision. */
+  readonly revision?: string | undefined;
+}
+
 /** The changes that can be decided without parsing a schema. */
 export type SimpleChange =
-  | { readonly kind: "deleteSubject"; readonly subject: string; readonly permanent: boolean }
-  | {
-      readonly kind: "deleteVersion";
-      readonly subject: string;
-      readonly version: VersionName;
-      readonly permanent: boolean;
-    }
+  | ({ readonly kind: "deleteSubject" } & Deletion)
+  | ({ readonly kind: "deleteVersion"; readonly version: VersionName } & Deletion)
   | { readonly kind: "setConfig"; readonly scope: Scope; readonly config: ConfigChange }
   | { readonly kind: "deleteConfig"; readonly scope: Scope }
   | {

@@ -17,7 +17,7 @@ import {
   versionsToCheck,
 } from "../../../core/registry/queries.ts";
 import { contextOf, DEFAULT_CONTEXT, qualify } from "../../../core/registry/subjects.ts";
-import type { Scope, Version } from "../../../core/registry/types.ts";
+import type { Deletion, Scope, Version } from "../../../core/registry/types.ts";
 import type { Operation, Registry, RegistrySession } from "../../services/registry/registry.ts";
 import { isFault } from "../../services/registry/schema-checks.ts";
 import type { Exchange } from "../exchange.ts";
@@ -322,6 +322,9 @@ async function latestWithMetadata(call: Call): Promise<unknown> {
   return await entityOf(call, found);
 }
 
+/** Clients limit the size of a response's headers. The body has the whole warning. */
+const WARNING_CHARACTERS = 500;
+
 async function register(call: Call): Promise<unknown> {
   const sent = await readSubmission(call.exchange, call.subject, async () => {
     const { state, subject } = await resolved(call, "write");
@@ -329,8 +332,15 @@ async function register(call: Call): Promise<unknown> {
   });
   const { subject } = await resolved(call, "write");
   const change = { kind: "register", submission: { ...sent, subject } } as const;
-  const stored = (await call.session.change(change)) as Version & { readonly warning?: string };
-  return { ...(await entityOf(call, stored)), warning: stored.warning };
+  const stored = (await call.session.change(change)) as Version & {
+    readonly warning?: string;
+    readonly existed?: boolean;
+  };
+  const { existed = false, warning } = stored;
+  if (warning !== undefined) call.exchange.warn(warning.slice(0, WARNING_CHARACTERS));
+  // Confluent's clients expect the same response to a repeated registration.
+  const outcome = flag(call.exchange, "verbose") && { created: !existed };
+  return { ...(await entityOf(call, stored)), warning, ...outcome };
 }
 
 async function lookUp(call: Call): Promise<unknown> {
@@ -351,16 +361,19 @@ async function subjectToDelete({ session, subject }: Call): Promise<string> {
   return state.subjects.has(subject) ? subject : session.rights.resolve(state, "delete", subject);
 }
 
-async function deleteSubject(call: Call): Promise<unknown> {
-  const subject = await subjectToDelete(call);
+async function deletionOf(call: Call): Promise<Deletion> {
   const permanent = flag(call.exchange, "permanent");
-  return await call.session.change({ kind: "deleteSubject", subject, permanent });
+  const revision = call.exchange.query.get("revision") ?? undefined;
+  return { subject: await subjectToDelete(call), permanent, revision };
+}
+
+async function deleteSubject(call: Call): Promise<unknown> {
+  return await call.session.change({ kind: "deleteSubject", ...(await deletionOf(call)) });
 }
 
 async function deleteVersion(call: Call): Promise<unknown> {
-  const [version, permanent] = [versionName(call.name), flag(call.exchange, "permanent")];
-  const subject = await subjectToDelete(call);
-  return await call.session.change({ kind: "deleteVersion", subject, version, permanent });
+  const version = versionName(call.name);
+  return await call.session.change({ kind: "deleteVersion", version, ...(await deletionOf(call)) });
 }
 
 async function checkCompatibility(call: Call): Promise<unknown> {

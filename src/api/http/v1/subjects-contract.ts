@@ -38,7 +38,11 @@ export const SubjectPage = z.object({
 export type SubjectPage = z.infer<typeof SubjectPage>;
 
 /** `GET /api/v1/subjects/{subject}` */
-export const Subject = SubjectSummary.extend({ versions: z.array(SubjectVersion) });
+export const Subject = SubjectSummary.extend({
+  versions: z.array(SubjectVersion),
+  settings: z.array(z.string()).describe("Set on this subject, and deleted with its last version"),
+  revision: z.string().describe("For the parameter revision of the registry's DELETE"),
+});
 export type Subject = z.infer<typeof Subject>;
 
 /** The schema that a key or value names. What the registry does not know is null. */

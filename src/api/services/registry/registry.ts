@@ -16,6 +16,7 @@ import {
   sourceOf,
   usesOfId,
 } from "../../../core/registry/queries.ts";
+import { checkRevision } from "../../../core/registry/revision.ts";
 import { RegistryState } from "../../../core/registry/state.ts";
 import { qualify } from "../../../core/registry/subjects.ts";
 import type { Change, Version, VersionName } from "../../../core/registry/types.ts";
@@ -190,7 +191,9 @@ export class Registry {
     };
     if (!change.kind.startsWith("delete")) return await this.#retried(send);
     // A repeated deletion could remove a second version, so it is sent once, to a leader that answers.
-    await this.#current();
+    const state = await this.#current();
+    // The leader checks it again in its turn, unless it is of an older release.
+    if ("revision" in change) checkRevision(state, change);
     return await send(REGISTRY_LIMITS.requestMs).catch((thrown: unknown) => {
       throw unavailable(thrown);
     });

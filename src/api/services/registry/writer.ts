@@ -145,7 +145,7 @@ export class Writer {
       (each) => !each.deleted && (version ?? each.version) === each.version,
     );
     const existing = same.find((each) => (id ?? each.id) === each.id);
-    if (existing !== undefined) return { records: [], result: existing };
+    if (existing !== undefined) return { records: [], result: { ...existing, existed: true } };
     if (same[0] !== undefined && effectiveMode(state, subject) !== "IMPORT") {
       throw new RegistryError(
         "idMismatch",

@@ -6,6 +6,7 @@ import {
   requireSubject,
   subjectsWith,
 } from "../../../../core/registry/queries.ts";
+import { revisionOf } from "../../../../core/registry/revision.ts";
 import type { RegistryState } from "../../../../core/registry/state.ts";
 import { qualify } from "../../../../core/registry/subjects.ts";
 import type { Version } from "../../../../core/registry/types.ts";
@@ -50,7 +51,15 @@ export const SUBJECT_ROUTES: readonly Route[] = [
       const state = await session.current();
       const name = session.rights.resolve(state, "read", qualify(subject));
       try {
-        return { ...summaryOf(state, name), versions: state.versionsOf(name).map(versionOf) };
+        return {
+          ...summaryOf(state, name),
+          versions: state.versionsOf(name).map(versionOf),
+          settings: [
+            ...Object.keys(state.configs.get(name) ?? {}),
+            ...(state.modes.has(name) ? ["mode"] : []),
+          ],
+          revision: revisionOf(state, name),
+        };
       } catch (thrown) {
         throw asApiError(thrown, "subject");
       }

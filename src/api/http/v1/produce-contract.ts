@@ -1,6 +1,6 @@
 /** The requests and responses of `/api/v1` for writing records. */
 import { z } from "zod";
-import { ErrorResponse, int, int32, timeMs, whole } from "./contract.ts";
+import { ErrorResponse, flag, int, int32, timeMs, whole } from "./contract.ts";
 import { Encoding, headerEncoding, payload } from "./records-contract.ts";
 
 const headerValue = z.union([z.string(), z.null(), z.strictObject({ base64: z.string() })]);
@@ -52,6 +52,9 @@ const messageName = z.string().optional().describe("Default: the first Protobuf 
 
 export const ProduceQuery = z.strictObject({
   acks: z.enum(["all", "1", "0"]).default("all"),
+  careful: flag
+    .default(false)
+    .describe("Refuse a missing topic, a past deliverAt, or a record without its topic's schema"),
   keySubject: subject,
   keyVersion: version,
   keyMessage: messageName,
@@ -97,7 +100,7 @@ export const ProduceResponse = z.object({
           duplicate: z
             .boolean()
             .optional()
-            .describe("With deduplication: whether an earlier record had the id"),
+            .describe("Whether nothing was stored, because an earlier record had the id"),
         }),
         ErrorResponse,
       ]),
@@ -105,3 +108,21 @@ export const ProduceResponse = z.object({
     .describe("In the order of the request"),
 });
 export type ProduceResponse = z.infer<typeof ProduceResponse>;
+
+export const ImportCheckQuery = z.strictObject({
+  keepPartitions: flag.default(false).describe("Write each record to the partition that it names"),
+  firstLine: whole(1, 2_147_483_647)
+    .default(1)
+    .describe("The number of the body's first line in its file, for errors"),
+});
+export type ImportCheckQuery = z.output<typeof ImportCheckQuery>;
+
+export const ImportQuery = ImportCheckQuery.extend({
+  cursor: z.string().describe("Of the previous response. Use it for one body only"),
+});
+
+export const ImportPart = z.object({
+  records: int.describe("In the body"),
+  cursor: z.string().describe("For the next request that writes"),
+});
+export type ImportPart = z.infer<typeof ImportPart>;

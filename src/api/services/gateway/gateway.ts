@@ -181,6 +181,15 @@ export class Gateway {
     }
   }
 
+  topicRules(topic: string): TopicRules | undefined {
+    return this.#options.broker.topicRules(topic);
+  }
+
+  /** For calls that no client of the SDK makes. Without a registered `id`, they go to this broker. */
+  connectTo(caller: Caller, id?: BrokerId): GatewayConnection {
+    return this.#connect(caller, (id === undefined ? SELF : this.#addressOf(caller, id)) ?? SELF);
+  }
+
   /** Predicts the leaders' refusals. Those would come too late for acks=0, and would split a shared batch. */
   recordCheck(
     caller: Caller,

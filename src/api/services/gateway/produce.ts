@@ -11,7 +11,7 @@ import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
 import type { Acks, Gateway } from "./gateway.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
-import type { UnbatchedRecord } from "./record-refusal.ts";
+import { naming, type UnbatchedRecord } from "./record-refusal.ts";
 
 export interface PlainRecord extends UnbatchedRecord {
   readonly partition?: number | undefined;
@@ -52,7 +52,7 @@ export async function produceRecords(
     const isScheduled = schedule !== undefined || deduplication !== undefined;
     // A scheduled record gets the time of its delivery.
     const refusal = refusalOf(isScheduled ? { headers, key, value } : plain, index);
-    if (refusal !== undefined) return refusal;
+    if (refusal !== undefined) return records.length === 1 ? naming(refusal, "") : refusal;
     // The shared producer may not know yet of partitions that were just added. The scheduler
     // chooses for its own records, so that they follow their keys.
     const partition =

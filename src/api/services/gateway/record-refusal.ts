@@ -42,8 +42,15 @@ export function recordRefusal(
   return new OttlaError("INVALID_TIMESTAMP", `record ${index}: ${message}`, { field });
 }
 
+/** Calls the record of a refusal by `name`, in place of its index. The only record of a request needs none. */
+export function naming(refusal: OttlaError, name: string): OttlaError {
+  const { code, field, message } = refusal;
+  const named = message.replace(/^record \d+(: )?/, (_, colon = "") => name && name + colon);
+  return new OttlaError(code, named.replace(/^ /, "the record "), field ? { field } : {});
+}
+
 /** The size of an uncompressed batch with only this record. */
-function sizeAlone({ headers = [], key, value }: UnbatchedRecord): number {
+export function sizeAlone({ headers = [], key, value }: UnbatchedRecord): number {
   // The attributes and the two deltas have one byte each.
   let size = 3 + fieldSize(key) + fieldSize(value) + varintSize(headers.length);
   for (const header of headers) size += fieldSize(header.key) + fieldSize(header.value);

@@ -6,7 +6,7 @@ import type { PlainRecord } from "../../../services/gateway/produce.ts";
 import { HttpError, invalid } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
 import { checkJson, validated } from "../../json-body.ts";
-import { NewRecord } from "../produce-contract.ts";
+import { type ImportCheckQuery, NewRecord } from "../produce-contract.ts";
 import type { Encoding } from "../records-contract.ts";
 import { type Envelope, MEMBERS_COUNT, parseEnvelope } from "./record-envelope.ts";
 
@@ -17,6 +17,8 @@ export interface InputRecord extends PlainRecord {
 
 /** The parts that a schema will encode. A string there is a JSON string by default. */
 export type JsonParts = readonly ("key" | "value")[];
+
+export const NDJSON_TYPE = "application/x-ndjson";
 
 /** How far the body is searched for the end of a first line. */
 const FIRST_LINE_CHARACTERS = 1024 * 1024;
@@ -84,20 +86,49 @@ export function* recordsOfLines(
   most: number,
   jsonParts: JsonParts = [],
 ): RecordSteps {
-  const lineEnd = text.includes("\n") ? "\n" : "\r";
   let count = 0;
-  for (let start = 0, number = 1; start < text.length; number++) {
+  for (const line of linesOf(text, 1)) {
+    if (line !== undefined && ++count > most) throw tooMany(most, "records");
+    yield line && recordOf(yield* parseEnvelope(line.text, line.place), line.place, jsonParts);
+  }
+}
+
+/** Reads lines as `ottla produce --input json` does. A line may have a list or a page of records. */
+export function* recordsOfDump(
+  text: string,
+  most: number,
+  { firstLine, keepPartitions }: ImportCheckQuery,
+): RecordSteps {
+  let count = 0;
+  for (const line of linesOf(text, firstLine)) {
+    yield;
+    if (line === undefined) continue;
+    const { ownCount } = yield* checkJson(line.text, line.place);
+    const isSmall = line.text.startsWith("[") || ownCount <= MEMBERS_COUNT;
+    const list = isSmall ? recordList(line.text) : undefined;
+    count += list === undefined ? 1 : (yield* checkJson(list)).ownCount;
+    if (count > most) throw tooMany(most, "records");
+    for (const [index, source] of (list === undefined ? [line.text] : partsOf(list)).entries()) {
+      const place = list === undefined ? line.place : `${line.place}[${index}]`;
+      const record = recordOf(yield* parseEnvelope(source, place), place, [], true);
+      if (keepPartitions && record.partition === undefined) {
+        throw invalid(`${place}.partition`, undefined, "expected a partition to keep");
+      }
+      yield keepPartitions ? record : { ...record, partition: undefined };
+    }
+  }
+}
+
+/** Yields each line that is not blank. */
+function* linesOf(text: string, first: number): RecordSteps<{ text: string; place: string }> {
+  const lineEnd = text.includes("\n") ? "\n" : "\r";
+  for (let start = 0, number = first; start < text.length; number++) {
     const end = text.indexOf(lineEnd, start);
     // Trimming also removes the byte order marks of files that were concatenated.
     const line = text.slice(start, end < 0 ? undefined : end).trim();
     start = end < 0 ? text.length : end + 1;
-    if (line === "") {
-      if (number % BLANK_LINES_COUNT === 0) yield;
-      continue;
-    }
-    if (++count > most) throw tooMany(most, "records");
-    const place = `line ${number}`;
-    yield recordOf(yield* parseEnvelope(line, place), place, jsonParts);
+    if (line !== "") yield { text: line, place: `line ${number}` };
+    else if (number % BLANK_LINES_COUNT === 0) yield;
   }
 }
 
@@ -106,13 +137,18 @@ export function tooMany(most: number, what: "records" | "headers"): HttpError {
   return new HttpError(413, "LIMIT_EXCEEDED", message, "body");
 }
 
-function recordOf({ json, member }: Envelope, place: string, jsonParts: JsonParts): InputRecord {
+function recordOf(
+  { json, member }: Envelope,
+  place: string,
+  jsonParts: JsonParts,
+  isImport = false,
+): InputRecord {
   const own = typeof json === "object" && json !== null ? withOwnFields(json as never) : json;
   const record = validated(NewRecord, own, place);
   const { deduplication, partition, timestamp } = record;
   const prefix = place === "" ? "" : `${place}.`;
   // Only a line of `ottla consume --output json` has these fields. It wraps bytes in an object.
-  const isDump = record.topic !== undefined && record.offset !== undefined;
+  const isDump = isImport || (record.topic !== undefined && record.offset !== undefined);
   const payload = (name: "key" | "value", given: Encoding | undefined) => {
     const value = record[name] ?? null;
     if (value === null) return null;

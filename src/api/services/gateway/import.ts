@@ -1,0 +1,196 @@
+/**
+ * Writes the records of an import so that a request can be repeated, on any broker. It uses Kafka's
+ * idempotent batches, because deduplication would change the records' timestamps and headers.
+ */
+import type { ProduceResponse } from "../../../client/cluster/messages.ts";
+import { errorFrom, throwIf } from "../../../client/errors.ts";
+import { utf8 } from "../../../core/base/bytes.ts";
+import { partitionOfKey } from "../../../core/base/murmur2.ts";
+import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
+import { BatchBuilder } from "../../../core/record/records.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
+import type { Gateway } from "./gateway.ts";
+import { badCursor, type ImportCursor, LAST_EPOCH } from "./import-cursor.ts";
+import { GATEWAY_LIMITS } from "./limits.ts";
+import { noSuchPartition } from "./no-such-partition.ts";
+import type { PlainRecord } from "./produce.ts";
+import { naming, sizeAlone } from "./record-refusal.ts";
+
+export interface ImportTarget {
+  readonly gateway: Gateway;
+  readonly caller: Caller;
+  readonly topic: string;
+}
+
+/** `place` names the record in an error. */
+type Imported = PlainRecord & { readonly place: string };
+
+/** The batches that a partition has not acknowledged yet, in order. */
+type Unsent = Map<number, Uint8Array[]>;
+
+const BATCH_BYTES = 512 * 1024;
+const ATTEMPT_MS = 8_000;
+const RETRY_MS = 100;
+
+/** Rejects with the refusal of the first record that the topic would not take. */
+export async function checkImport(
+  { caller, gateway, topic }: ImportTarget,
+  records: readonly Imported[],
+): Promise<void> {
+  const { length: count } = (await gateway.topic(caller, topic)).partitions;
+  const refusalOf = gateway.recordCheck(caller, topic);
+  for (const [index, record] of records.entries()) {
+    const { deduplication, headers = [], partition = 0, place } = record;
+    const refusal = refusalOf(record, index);
+    if (refusal !== undefined) throw naming(refusal, place);
+    if (partition >= count) {
+      const { code, message } = noSuchPartition(topic, partition, count);
+      throw new OttlaError(code, `${place}: ${message}`, { field: "keepPartitions" });
+    }
+    if (deduplication !== undefined || headers.some(isDeduplicationHeader)) {
+      const message = `${place} asks for deduplication, which an import does not apply; remove that field or header`;
+      throw new OttlaError("INVALID_RECORD", message);
+    }
+  }
+}
+
+/** The cursor of an import's first request, or of the one after `last`. */
+export async function nextCursor(
+  { caller, gateway, topic }: ImportTarget,
+  last?: ImportCursor,
+): Promise<ImportCursor> {
+  const { length: partitionsCount } = (await gateway.topic(caller, topic)).partitions;
+  const batchBytes = Math.min(BATCH_BYTES, gateway.topicRules(topic)?.maxMessageBytes ?? 0);
+  const layout = { partitionsCount, batchBytes };
+  if (last !== undefined && last.epoch < LAST_EPOCH) {
+    return { producerId: last.producerId, epoch: last.epoch + 1, ...layout };
+  }
+  const connection = gateway.connectTo(caller);
+  const { error, producerId } = await connection.call(
+    "InitProducerId",
+    {},
+    { timeoutMs: ATTEMPT_MS },
+  );
+  throwIf(error);
+  return { producerId, epoch: 0, ...layout };
+}
+
+/** Rejects with DELIVERY_TIMED_OUT if some records may have been written, and otherwise wrote none. */
+export async function writeImport(
+  target: ImportTarget,
+  records: readonly Imported[],
+  cursor: ImportCursor,
+): Promise<void> {
+  const { caller, gateway, topic } = target;
+  const { clock, timers } = gateway.ports;
+  const deadlineMs = clock.monotonicMs() + GATEWAY_LIMITS.deliveryMs;
+  const unsent = await batchesOf(gateway, records, cursor);
+  let mayHaveWritten = false;
+  try {
+    while (unsent.size > 0) {
+      const { partitions } = await gateway.topic(caller, topic);
+      if (cursor.partitionsCount > partitions.length) throw badCursor("is of another topic");
+      const byLeader = Map.groupBy(unsent.keys(), (each) => partitions[each]?.leader ?? -1);
+      const answers = await Promise.all(
+        [...byLeader].map(([leader, led]) => sendFirstBatches(target, leader, led, unsent)),
+      );
+      const results = answers.flat();
+      mayHaveWritten ||= results.some((error) => error?.retriable !== false);
+      const errors = results.filter((error) => error !== undefined);
+      const failure = errors.find(({ retriable }) => !retriable) ?? errors[0];
+      if (failure === undefined) continue;
+      if (failure.code === "INVALID_PRODUCER_EPOCH") throw badCursor("is of an earlier request");
+      if (!failure.retriable || clock.monotonicMs() >= deadlineMs) throw failure;
+      await timers.sleep(RETRY_MS);
+    }
+  } catch (thrown) {
+    if (!mayHaveWritten) throw thrown;
+    const message = `topic ${topic} did not acknowledge all records: ${(thrown as Error).message}`;
+    throw new OttlaError("DELIVERY_TIMED_OUT", message, { cause: thrown });
+  }
+}
+
+/** The result depends only on the records and the cursor, apart from default timestamps. */
+async function batchesOf(
+  { ports: { clock, codecs, turns } }: Gateway,
+  records: readonly Imported[],
+  { batchBytes, epoch: producerEpoch, partitionsCount, producerId }: ImportCursor,
+): Promise<Unsent> {
+  const nowMs = clock.wallMs();
+  const unkeyed = (producerId + producerEpoch) % partitionsCount;
+  const byPartition = Map.groupBy(
+    records,
+    ({ key, partition }) =>
+      partition ?? (key === null ? unkeyed : partitionOfKey(key, partitionsCount)),
+  );
+  const { crc32c } = codecs;
+  const unsent: Unsent = new Map();
+  for (const [partition, own] of byPartition) {
+    const batches: Uint8Array[] = [];
+    for (let at = 0; at < own.length;) {
+      const [builder, baseSequence] = [new BatchBuilder(0), at];
+      for (let bytes = 0; at < own.length; at++) {
+        const record = own[at] as Imported;
+        bytes += sizeAlone(record);
+        if (bytes > batchBytes && at > baseSequence) break;
+        const headers = (record.headers ?? []).map(({ key, value }) => ({
+          key,
+          value: typeof value === "string" ? utf8(value) : value,
+        }));
+        builder.appendFields(record.timestamp ?? nowMs, record.key, record.value, headers);
+      }
+      batches.push(
+        builder.seal({ codec: "none", producerId, producerEpoch, baseSequence, crc32c }),
+      );
+      if (turns.isSpent) await turns.next("large");
+    }
+    unsent.set(partition, batches);
+  }
+  return unsent;
+}
+
+/** Removes the acknowledged batches from `unsent`. Resolves with each batch's error, or undefined. */
+function sendFirstBatches(
+  { caller, gateway, topic }: ImportTarget,
+  leader: BrokerId,
+  partitions: readonly number[],
+  unsent: Unsent,
+): Promise<readonly (OttlaError | undefined)[]> {
+  const { promise, resolve } = Promise.withResolvers<readonly (OttlaError | undefined)[]>();
+  const results: (OttlaError | undefined)[] = [];
+  if (leader < 0) {
+    const message = `partition ${partitions[0]} has no leader`;
+    return Promise.resolve([new OttlaError("LEADER_NOT_AVAILABLE", message)]);
+  }
+  const end = (error?: OttlaError): void => {
+    late.cancel();
+    stream.close();
+    resolve(error === undefined ? results : [...results, error]);
+  };
+  const onMessage = (response: ProduceResponse): void => {
+    for (const { error, partition } of response.partitions) {
+      results.push(error === null ? undefined : errorFrom(error, `partition ${partition}: `));
+      if (error === null) unsent.get(partition)?.shift();
+      if (unsent.get(partition)?.length === 0) unsent.delete(partition);
+    }
+    if (results.length >= partitions.length) end();
+  };
+  const stream = gateway.connectTo(caller, leader).openProduce({ onMessage, onEnd: end });
+  const late = gateway.ports.timers.after(ATTEMPT_MS, () =>
+    end(new OttlaError("REQUEST_TIMED_OUT", `broker ${leader} did not answer`)),
+  );
+  stream.send({
+    correlationId: 1,
+    acks: -1,
+    // The leader's own error says more than a missing answer.
+    timeoutMs: ATTEMPT_MS - 1_000,
+    partitions: partitions.map((partition) => ({
+      topic,
+      partition,
+      batch: unsent.get(partition)?.[0] as Uint8Array,
+    })),
+  });
+  return promise;
+}

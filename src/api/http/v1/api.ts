@@ -11,6 +11,7 @@ import { ACCESS_ROUTES } from "./routes/access.ts";
 import { BACKUP_ROUTES } from "./routes/backups.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
 import { GROUP_ROUTES } from "./routes/groups.ts";
+import { IMPORT_ROUTES } from "./routes/imports.ts";
 import { MIRROR_ROUTES } from "./routes/mirrors.ts";
 import { OPERATION_ROUTES } from "./routes/operations.ts";
 import { QUEUE_ROUTES } from "./routes/queues.ts";
@@ -56,6 +57,7 @@ export const ROUTES: readonly Route[] = [
   ...OPERATION_ROUTES,
   ...TOPIC_ROUTES,
   ...RECORD_ROUTES,
+  ...IMPORT_ROUTES,
   ...REPLICA_ROUTES,
   ...SUBJECT_ROUTES,
   ...GROUP_ROUTES,

@@ -19,6 +19,7 @@ import { type Exchange, JSON_HEADERS } from "../../exchange.ts";
 import { bodyText, JSON_TYPE } from "../../json-body.ts";
 import { requireQuota } from "../../quota.ts";
 import { NewRecord, ProduceQuery, ProduceResponse } from "../produce-contract.ts";
+import { refuseLikelyMistakes } from "../records/careful-write.ts";
 import { IDEMPOTENCY_KEY, withIdempotencyKey } from "../records/idempotency-key.ts";
 import { NO_REGISTRY, RecordDecoder } from "../records/record-decoder.ts";
 import { encodeRecords } from "../records/record-encoder.ts";
@@ -26,6 +27,7 @@ import {
   collectRecords,
   type InputRecord,
   type JsonParts,
+  NDJSON_TYPE,
   recordsOfJson,
   recordsOfLines,
 } from "../records/record-input.ts";
@@ -37,7 +39,6 @@ import { openRegistry } from "./subjects.ts";
 type Query = z.output<typeof RecordsQuery>;
 type Print = (records: readonly RawRecord[], rest: string) => Promise<Iterable<string>>;
 
-const NDJSON_TYPE = "application/x-ndjson";
 const ACKS = { all: "all", 1: 1, 0: 0 } as const;
 const PARTS = ["key", "value"] as const;
 const DEFAULT_LIMIT = 100;
@@ -64,6 +65,7 @@ export const RECORD_ROUTES: readonly Route[] = [
       for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
       const schedule = scheduleOf(query, records.length);
       const request = { caller: exchange.caller, topic, records, schedule, acks: ACKS[query.acks] };
+      if (query.careful) await refuseLikelyMistakes(exchange, gateway, request);
       const sent = await produceRecords(gateway, request);
       const errors = sent.filter((each) => each instanceof OttlaError);
       if (errors.length > 0 && errors.length === sent.length) throw errorOfAll(errors);

@@ -111,8 +111,14 @@ describe("produce", () => {
     await writeFile(join(directory, "b.tsv"), `big\t${"x".repeat(1_100_000)}\nb\t2\n`);
     const missing = await attempt("produce files a.tsv c.tsv");
     expect([missing.code, missing.stderr]).toEqual([2, expect.stringContaining("c.tsv")]);
+    const refused = await attempt("produce files a.tsv b.tsv -K \\t");
+    expect(refused.code).toBe(5);
+    expect(jsonLines(refused.stdout)).toMatchObject([{ acknowledged: 0, failed: 1 }]);
+    expect(refused.stderr).toMatch(
+      /a\.tsv line 3: no .*\nnothing was written; .*--skip-invalid\n$/,
+    );
     const result = await attempt(
-      "produce files a.tsv - b.tsv -K \\t --null-value NULL -H x=1 -H y:a=b",
+      "produce files a.tsv - b.tsv --skip-invalid -K \\t --null-value NULL -H x=1 -H y:a=b",
       "s\t3\n",
     );
     expect(result.code).toBe(5);

@@ -160,3 +160,9 @@ export function placeOf(file: string, line: number | undefined): string {
   const name = file === STANDARD_INPUT ? "standard input" : printable(file);
   return line === undefined ? name : `${name} line ${line}`;
 }
+
+export function inputError(thrown: unknown, place: string): OttlaError {
+  const reason = thrown instanceof Error ? thrown.message : String(thrown);
+  const code = thrown instanceof OttlaError ? thrown.code : "INVALID_ARGUMENT";
+  return new OttlaError(code, printable(`${place} cannot be read: ${reason}`), { cause: thrown });
+}

@@ -6,6 +6,7 @@ import type { Producer } from "../../client/index.ts";
 import type { Compression } from "../../core/model/compression.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { pastTimeDoubt, refuseDoubts } from "../../core/model/write-doubts.ts";
 import { EXIT, exitCodeOf } from "../../main/exit-codes.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import { integer, partitionNumber } from "../arguments.ts";
@@ -23,6 +24,7 @@ import {
 import { type TimingOptions, timingOf, withTiming } from "../schedule/timing.ts";
 import { registryOf, withRegistry } from "../schema/connection.ts";
 import type { EncodingOptions } from "../schema/record-codec.ts";
+import { partitionsCountOf, surveyFiles } from "./produce-check.ts";
 import {
   checkDeduplication,
   type DeduplicationOptions,
@@ -33,6 +35,7 @@ import {
   checkFiles,
   type InputOptions,
   type InputRecord,
+  inputError,
   openInput,
   type Parsed,
   placeOf,
@@ -42,7 +45,6 @@ import {
 } from "./produce-input.ts";
 import { ProduceProgress } from "./produce-progress.ts";
 import { recordLines } from "./record-json.ts";
-import { highestPartition, partitionsCountOf } from "./replay-partitions.ts";
 
 interface Options
   extends ClusterOptions,
@@ -54,6 +56,7 @@ interface Options
   readonly acks: "0" | "1" | "all";
   readonly compression: Compression;
   readonly rate?: number;
+  readonly skipInvalid?: boolean;
 }
 
 /** Errors that affect a single record. Any other error would fail the remaining records too. */
@@ -111,6 +114,7 @@ export function registerProduce(program: Command): void {
         "read each key as JSON, and encode it by this subject's schema",
       )
       .option("--null-value <s>", "write this value as null (a tombstone)")
+      .option("--skip-invalid", "write the other lines of a file that has bad ones")
       .option("--keep-blank-lines", "write blank lines as empty records")
       .option("--raw", "split at LF only and keep every other byte, and blank lines")
       .option(
@@ -144,7 +148,7 @@ export function registerProduce(program: Command): void {
         "after",
         `
 The last line on standard output is {"acknowledged":N,"failed":N,"seconds":S}; the exit code is 5 if
-some records failed. After Ctrl-C, in-flight records have ${STOP_WAIT_MS / 1_000} seconds to be acknowledged.
+some records failed, or a file was not finished. After Ctrl-C, in-flight records have ${STOP_WAIT_MS / 1_000} seconds to be acknowledged.
 
 Examples:
   $ echo 'hello' | ottla produce greetings
@@ -166,6 +170,7 @@ async function produce(topic: string, files: readonly string[], command: Command
   // Check the options and every file first, so that a typing error writes nothing.
   const plain = recordReader(options);
   checkDeduplication(options);
+  if (options.confirm !== true) refuseDoubts([pastTimeDoubt(options.at, Date.now())]);
   await checkFiles(files);
   const reader = await withSchemas(plain, options, command);
   const { Producer } = await import("../../client/index.ts");
@@ -186,9 +191,14 @@ async function produce(topic: string, files: readonly string[], command: Command
   }
   const run = new ProduceRun(producer, { topic, options, isTyped });
   onStopSignals({ onStop: () => run.interrupt() });
-  if (options.keepPartitions === true) await run.checkPartitions(files, plain);
+  await run.check(files, reader);
   for (const file of files) await run.read(file, reader);
   return await run.finish();
+}
+
+/** Every line of plain text is a record, so such files are read only once. */
+function canHaveBadLines({ input, keySeparator, keySubject, valueSubject }: Options): boolean {
+  return input === "json" || (keySeparator ?? keySubject ?? valueSubject) !== undefined;
 }
 
 async function withSchemas(
@@ -233,6 +243,8 @@ class ProduceRun {
   readonly #losses = new Set<ErrorCode>();
   #input: Readable | undefined;
   #stopped = false;
+  /** A file was not read to its end. */
+  #isIncomplete = false;
   /** The error that ended the run before the end of the input. */
   #fatal: OttlaError | undefined;
 
@@ -268,13 +280,26 @@ class ProduceRun {
     setTimeout(giveUp, STOP_WAIT_MS).unref();
   }
 
-  /** Stops the run before it writes if a file names a partition that the topic does not have. */
-  async checkPartitions(files: readonly string[], reader: RecordReader): Promise<void> {
+  /**
+   * Stops the run before it writes if a file has a bad line, or names a partition that the topic does not
+   * have. Running a corrected file would otherwise write its other lines twice.
+   */
+  async check(files: readonly string[], reader: RecordReader): Promise<void> {
+    const { input, keepPartitions = false, skipInvalid = false } = this.#options;
+    const checksLines = !skipInvalid && canHaveBadLines(this.#options);
+    if (!checksLines && !keepPartitions) return;
     try {
-      this.#partitionsCount = await partitionsCountOf(this.#topic, this.#options);
-      const highest = await highestPartition(files, reader);
+      if (keepPartitions) {
+        this.#partitionsCount = await partitionsCountOf(this.#topic, this.#options);
+      }
+      const highest = await surveyFiles(files, reader, input, (reason) => {
+        if (checksLines) this.#fails(reason);
+      });
       if (highest.partition >= this.#partitionsCount) {
         this.#abort(this.#missingPartition(highest.partition, highest.place));
+      } else if (this.#failed > 0) {
+        this.#note("nothing was written; correct these lines, or add --skip-invalid");
+        this.stop();
       }
     } catch (thrown) {
       this.#abort(toOttlaError(thrown));
@@ -338,7 +363,12 @@ class ProduceRun {
       );
     }
     if (this.#fatal !== undefined) note(formatError(this.#fatal).text);
-    if (this.#failed === 0) return this.#losses.size === 0 ? EXIT.DONE : EXIT.RECORDS_FAILED;
+    const isDone = this.#failed === 0 && this.#losses.size === 0 && !this.#isIncomplete;
+    if (isDone) return EXIT.DONE;
+    const isCutShort = this.#isIncomplete || this.#fatal !== undefined;
+    if (isCutShort && this.#acknowledged > 0 && this.#options.deduplicationId === undefined) {
+      note(`running this again writes its ${count(this.#acknowledged, "record")} a second time`);
+    }
     const nothing = this.#acknowledged === 0 && this.#fatal !== undefined;
     return nothing ? exitCodeOf((this.#fatal as OttlaError).code) : EXIT.RECORDS_FAILED;
   }
@@ -392,7 +422,9 @@ class ProduceRun {
 
   /** Says where a file was left, because the summary counts only the records that were read. */
   #unsent(file: string, line: number): void {
-    if (file !== STANDARD_INPUT) this.#note(`stopped before ${this.#place(file, line)}`);
+    if (file === STANDARD_INPUT) return;
+    this.#isIncomplete = true;
+    if (this.#sent > 0) this.#note(`stopped before ${this.#place(file, line)}`);
   }
 
   #abort(error: OttlaError): void {
@@ -450,12 +482,6 @@ export function header(text: string, earlier: InputOptions["header"] = []): Inpu
   if (at === 0 || text === "") throw new InvalidArgumentError("It must be name=value.");
   if (at === -1) return [...earlier, { key: text, value: null }];
   return [...earlier, { key: text.slice(0, at), value: text.slice(at + 1) }];
-}
-
-function inputError(thrown: unknown, place: string): OttlaError {
-  const reason = thrown instanceof Error ? thrown.message : String(thrown);
-  const code = thrown instanceof OttlaError ? thrown.code : "INVALID_ARGUMENT";
-  return new OttlaError(code, printable(`${place} cannot be read: ${reason}`), { cause: thrown });
 }
 
 function pause(ms: number): Promise<void> {

@@ -1,7 +1,10 @@
 /** `ottla schedule ...`: lists, creates and cancels scheduled records. */
 import { type Command, Option } from "commander";
 import type { Admin, ScheduleListing, StoppedSchedules } from "../../client/index.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
+import { done, nothingToDo } from "../../core/model/outcome.ts";
 import { SCHEDULE_LIMITS } from "../../core/model/schedules.ts";
+import { missingTopicDoubt, pastTimeDoubt, refuseDoubts } from "../../core/model/write-doubts.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { integer, partitionNumber } from "../arguments.ts";
 import {
@@ -11,7 +14,15 @@ import {
   withCluster,
   withOutput,
 } from "../common.ts";
-import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
+import {
+  formatTable,
+  note,
+  printable,
+  report,
+  UsageError,
+  writeJson,
+  writeLine,
+} from "../output.ts";
 import { header } from "../records/produce.ts";
 import type { InputOptions } from "../records/produce-input.ts";
 import { type TimingOptions, timingOf, withTiming } from "./timing.ts";
@@ -146,10 +157,30 @@ Examples:
         timeZone,
         ...timingOf(options),
       };
-      await withAdmin(options, (admin) => admin.createSchedule(record));
-      if (options.output === "json") await writeJson({ topic, scheduleId });
-      else await writeLine(`scheduled ${printable(scheduleId)} for ${topic}`);
+      const { duplicate } = await withAdmin(options, async (admin) => {
+        if (options.confirm !== true) {
+          refuseDoubts([await topicDoubt(admin, topic), pastTimeDoubt(options.at, Date.now())]);
+        }
+        return await admin.createSchedule(record);
+      });
+      const what = `${scheduleId} for ${topic}`;
+      if (options.output === "json") await writeJson({ topic, scheduleId, duplicate });
+      else if (!duplicate) await report(done(`scheduled ${what}`));
+      else
+        await report(
+          nothingToDo(`nothing was scheduled: ${what} was delivered for this time before`),
+        );
     });
+}
+
+async function topicDoubt(admin: Admin, topic: string): Promise<string | undefined> {
+  try {
+    await admin.describeTopics([topic]);
+    return undefined;
+  } catch (thrown) {
+    if (toOttlaError(thrown).code !== "UNKNOWN_TOPIC_OR_PARTITION") throw thrown;
+    return missingTopicDoubt(topic);
+  }
 }
 
 function registerCancel(schedule: Command): void {

@@ -8,6 +8,7 @@ import { UNIT_NAMES } from "../records/positions.ts";
 export interface TimingOptions {
   readonly delay?: number;
   readonly at?: number;
+  readonly confirm?: boolean;
 }
 
 export function withTiming(command: Command): Command {
@@ -21,7 +22,8 @@ export function withTiming(command: Command): Command {
       "--at <time>",
       "deliver at this ISO-8601 time (UTC without a zone), or @milliseconds",
       time,
-    );
+    )
+    .option("--confirm", "write it although --at has passed, or a schedule's topic does not exist");
 }
 
 /** The fields of a record. Empty without either option. */

@@ -6,6 +6,8 @@ import { cluster, ottla } from "../lib/cluster.ts";
 import type { CancelResult, Schedule, SchedulePage, TopicPage } from "../lib/contract.ts";
 import { count, dateTime, duration, printable, size } from "../lib/format.ts";
 import { type Resource, useApi } from "../lib/resource.ts";
+import { done, nothingToDo, type Result } from "../lib/results.ts";
+import { needs, useRights } from "../lib/rights.ts";
 import { hrefWith, param, queryString, setParams, topicHref } from "../lib/router.ts";
 import { noneVisible } from "../lib/session.ts";
 import { Button } from "../ui/button.tsx";
@@ -14,7 +16,7 @@ import { ActionDialog } from "../ui/dialog.tsx";
 import { Select } from "../ui/fields.tsx";
 import { Card, Page } from "../ui/layout.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
-import { Badge, Notice } from "../ui/status.tsx";
+import { Badge, Notice, Unknown } from "../ui/status.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Produce } from "./records/produce.tsx";
 
@@ -84,7 +86,12 @@ const COLUMNS: readonly Column<Schedule>[] = [
   {
     title: "Owner",
     wideOnly: true,
-    cell: ({ owner }) => (owner === null ? <span class="soft">None</span> : printable(owner)),
+    cell: ({ owner }) =>
+      owner === null ? (
+        <Unknown why="It was stored before owners were recorded" />
+      ) : (
+        printable(owner)
+      ),
   },
   { title: "Size", number: true, wideOnly: true, cell: ({ sizeBytes }) => size(sizeBytes) },
   {
@@ -242,17 +249,19 @@ function List({
 
 function Cancel({ topic, scheduleId }: { topic: string; scheduleId: string }): VNode {
   const name = printable(scheduleId);
-  async function run(): Promise<string> {
+  const { isKnown, may } = useRights("topic", topic);
+  async function run(): Promise<Result> {
     const target = path`/topics/${topic}/schedules` + queryString({ scheduleId });
     const { cancelled } = await send<CancelResult>("DELETE", target);
-    if (!cancelled) throw new Error(`${name} is not pending. It may have been delivered.`);
-    return `Cancelled ${name}.`;
+    if (cancelled) return done(`Cancelled ${name}.`);
+    return nothingToDo(`${name} is not pending. It was delivered, or cancelled before.`);
   }
   return (
     <ActionDialog
       title="Cancel the scheduled record"
       action="Cancel the record"
       danger
+      disabled={!may("write")}
       command={ottla("schedule cancel", [topic, scheduleId])}
       run={run}
     >
@@ -260,6 +269,7 @@ function Cancel({ topic, scheduleId }: { topic: string; scheduleId: string }): V
         <strong>{name}</strong> will not be delivered to <strong>{printable(topic)}</strong>. A
         recurring record ends.
       </p>
+      {isKnown && !may("write") && <Notice tone="warn">{needs("write", "topic", topic)}</Notice>}
     </ActionDialog>
   );
 }

@@ -1,22 +1,23 @@
 /** Writes or schedules one record: a new one, or a copy of `original` that may be edited first. */
-import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import type { ComponentChildren, VNode } from "preact";
+import { useRef, useState } from "preact/hooks";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { type Options, piped } from "../../lib/command-line.ts";
 import type { ProduceResponse, TopicRecord } from "../../lib/contract.ts";
 import { isJson } from "../../lib/json-text.ts";
-import { parsePairs } from "../../lib/pairs.ts";
+import { done, nothingToDo, type Result, refused } from "../../lib/results.ts";
 import { queryString, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { REGISTRY_OPTION } from "../schemas/command.ts";
-import { useSubjectNames } from "../schemas/subject-names.ts";
+import { useSubjects } from "../schemas/subject-names.ts";
 import { loadTemplate } from "../schemas/template/load.ts";
 import { dumpContent } from "./dump.ts";
 import { base64Of, type Content, type Payload, recordKey, recordValue } from "./payload.ts";
+import { ExactField, type Header, HeaderFields } from "./record-fields.tsx";
 import { initialTiming, TimingFields, timingOptions } from "./timing.tsx";
 
 type Form = "text" | "base64" | "null";
@@ -38,22 +39,22 @@ export function Produce(props: {
   /** Asks for the topic, and offers only later times. */
   scheduled?: boolean;
   onWritten?: () => void;
+  children?: ComponentChildren;
 }): VNode {
   const { scheduled = false } = props;
   const original = props.original && withBinaryFrames(props.original);
   const originalKey = (original && recordKey(original).data) ?? "";
-  const originalHeaders = (original?.headers ?? [])
-    .map(({ key, value }) => (value === null ? key : `${key}=${value}`))
-    .join("\n");
   const [target, setTarget] = useState(props.topic);
   const [key, setKey] = useState(originalKey);
   const [value, setValue] = useState((original && recordValue(original).data) ?? "");
   const [form, setForm] = useState<Form>(original ? formOf(recordValue(original)) : "text");
-  const [headers, setHeaders] = useState(originalHeaders);
+  const [headers, setHeaders] = useState<readonly Header[]>(original?.headers ?? []);
+  const isAdded = ({ key: name }: Header): boolean =>
+    original?.headers.some((header) => header.key === name) !== true;
   const [partition, setPartition] = useState("");
   const [timing, setTiming] = useState(() => initialTiming(scheduled ? "delay" : "now"));
   const schemaTopic = original ? props.topic : target;
-  const subjects = useSubjectNames(schemaTopic) ?? [];
+  const { value: subjects = [], error: registryError } = useSubjects(schemaTopic);
   const [chosen, setChosen] = useState<{ key?: string; value?: string }>({});
   // A copy keeps its bytes unless a subject is chosen.
   const subjectOf = (part: "key" | "value"): string => {
@@ -85,40 +86,47 @@ export function Produce(props: {
   // Fields that were not edited keep their bytes, which the form cannot always express.
   const keepsKey = original !== undefined && key === originalKey;
   const keyEncoding = keySubject === "" ? (original?.keyEncoding ?? "text") : "text";
-  const isBinary = (name: string): boolean =>
-    original?.headers.some((header) => header.key === name && header.encoding === "base64") ??
-    false;
   const content: Content = {
     key: keepsKey ? original.key : key || null,
     keyEncoding,
     value: form === "null" ? null : value,
     valueEncoding: form === "base64" ? "base64" : "text",
-    headers:
-      original && headers === originalHeaders
-        ? original.headers
-        : parsePairs(headers).map(([name, text]) => ({
-            key: name,
-            value: text,
-            encoding: isBinary(name) ? "base64" : "text",
-          })),
+    headers: headers.filter((header) => !isAdded(header) || header.key + header.value !== ""),
   };
 
   const isLater = timing.kind !== "now";
   const when = timingOptions(timing);
 
-  async function run(): Promise<string> {
+  const asked = useRef<string>(undefined);
+  async function run(confirm: boolean): Promise<Result> {
+    const joined = headers.find(
+      (header) => isAdded(header) && header.value === "" && /=|:\s/.test(header.key),
+    );
+    if (joined !== undefined) {
+      return refused(`The header's name is "${joined.key}". Put its value into the value field.`);
+    }
     const record = { ...content, partition: partition === "" ? undefined : Number(partition) };
-    const query = queryString({
+    const route = path`/topics/${target}/records`;
+    const query = {
       keySubject: keySubject || null,
       valueSubject: valueSubject || null,
       ...when.query,
-    });
+    };
+    // A confirmation covers only the request that the broker has asked about.
+    const question = JSON.stringify([route, query, record]);
+    const careful = !(confirm && asked.current === question);
+    asked.current = question;
     const {
       results: [result],
-    } = await send<ProduceResponse>("POST", path`/topics/${target}/records` + query, record);
+    } = await send<ProduceResponse>("POST", route + queryString({ ...query, careful }), record);
     if (result === undefined || "error" in result) throw new Error(result?.error.message);
-    if (isLater) return `Scheduled a record for ${target}.`;
-    return `Wrote offset ${result.offset} of partition ${result.partition} of ${target}.`;
+    if (result.duplicate === true) {
+      return nothingToDo(
+        `Nothing was scheduled: ${timing.id} was delivered to ${target} for this time before. Choose another id or time.`,
+      );
+    }
+    if (isLater) return done(`Scheduled a record for ${target}.`);
+    return done(`Wrote offset ${result.offset} of partition ${result.partition} of ${target}.`);
   }
   const onDone = (): void => {
     setParams({ dialog: null, record: null });
@@ -145,13 +153,13 @@ export function Produce(props: {
       run={run}
       onDone={onDone}
     >
+      {props.children}
       {(original || scheduled) && (
         <TextField label="Topic" required value={target} onChange={setTarget} />
       )}
       {scheduled && timingFields}
-      <TextField
+      <ExactField
         label={keyEncoding === "base64" ? "Key (base64)" : "Key"}
-        mono
         value={key}
         onChange={setKey}
         hint={
@@ -160,10 +168,9 @@ export function Produce(props: {
             : 'Optional. JSON, such as "alice" with its quotes.'
         }
       />
-      <TextField
+      <ExactField
         label="Value"
-        mono
-        rows={Math.min(Math.max(value.split("\n").length, 5), 14)}
+        leastRows={5}
         disabled={form === "null"}
         value={value}
         onChange={setValue}
@@ -188,6 +195,11 @@ export function Produce(props: {
       {templateError && (
         <Notice tone="warn" alert>
           No template could be made: {templateError}
+        </Notice>
+      )}
+      {registryError && (
+        <Notice tone="warn">
+          The subjects could not be loaded, so none can be chosen: {registryError.message}
         </Notice>
       )}
       {subjects.length > 0 && (
@@ -216,15 +228,7 @@ export function Produce(props: {
           onChange={setPartition}
         />
       </div>
-      <TextField
-        label="Headers"
-        mono
-        rows={2}
-        placeholder="source=console"
-        value={headers}
-        onChange={setHeaders}
-        hint="Optional. One name=value per line."
-      />
+      <HeaderFields headers={headers} onChange={setHeaders} />
       {!scheduled && timingFields}
     </ActionDialog>
   );

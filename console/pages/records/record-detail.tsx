@@ -26,8 +26,8 @@ import {
   recordKey,
   recordValue,
 } from "./payload.ts";
-import { Produce } from "./produce.tsx";
 import { Preview, recordId } from "./record-table.tsx";
+import { letterKind, SendAgain } from "./send-again.tsx";
 
 /** Longer JSON is indented without colours, which would take an element per token. */
 const COLOURED_LENGTH = 50_000;
@@ -69,8 +69,9 @@ function RecordDrawer(props: Props & { partition: number; offset: number }): VNo
     throw new Error(`Partition ${partition} has no committed record at offset ${offset}.`);
   }
   const resource = useResource(id, load, { everyMs: Infinity });
+  const isJob = (record: TopicRecord): boolean => letterKind(topic.name, record) === "queue";
   if (resource.value && param("dialog") === "resend") {
-    return <Produce topic={topic.name} original={resource.value} onWritten={props.onWritten} />;
+    return <SendAgain topic={topic.name} record={resource.value} onWritten={props.onWritten} />;
   }
   return (
     <Dialog
@@ -108,9 +109,13 @@ function RecordDrawer(props: Props & { partition: number; offset: number }): VNo
                   }),
                 })}
               />
-              {takesWrites(topic) && (
+              {(takesWrites(topic) || isJob(record)) && (
                 <div>
-                  <Button icon="send" label="Send again" href={hrefWith({ dialog: "resend" })} />
+                  <Button
+                    icon="send"
+                    label={isJob(record) ? "Send the job back" : "Send again"}
+                    href={hrefWith({ dialog: "resend" })}
+                  />
                 </div>
               )}
             </>

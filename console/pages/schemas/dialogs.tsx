@@ -2,8 +2,9 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { callRegistry } from "../../lib/api.ts";
-import type { Subject } from "../../lib/contract.ts";
-import { printable } from "../../lib/format.ts";
+import type { Subject, SubjectVersion } from "../../lib/contract.ts";
+import { count, printable } from "../../lib/format.ts";
+import { done, type Result } from "../../lib/results.ts";
 import { href, navigate, param } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select } from "../../ui/fields.tsx";
@@ -11,14 +12,16 @@ import { Notice } from "../../ui/status.tsx";
 import { schemaCommand } from "./command.ts";
 import { LEVELS, segmentOf, subjectHref } from "./names.ts";
 
+const LISTED_COUNT = 20;
+
 /** Without a subject, it sets the registry's default. */
 export function SetCompatibility(props: { subject?: Subject; level: string }): VNode {
   const name = props.subject?.name;
   const [level, setLevel] = useState(props.level);
-  async function run(): Promise<string> {
+  async function run(): Promise<Result> {
     const target = name === undefined ? "/config" : `/config/${segmentOf(name)}`;
     await callRegistry("PUT", target, { compatibility: level });
-    return `Set the compatibility level to ${level}.`;
+    return done(`Set the compatibility level to ${level}.`);
   }
   return (
     <ActionDialog
@@ -44,17 +47,20 @@ export function SetCompatibility(props: { subject?: Subject; level: string }): V
 }
 
 /** Deletes the version that `item` names, or else the subject. A second deletion is permanent. */
-export function DeleteSchema({ subject }: { subject: Subject }): VNode | null {
-  const { name, latest, versions } = subject;
-  // A refresh must not turn the open dialog into a permanent deletion.
-  const [one] = useState(versions.find(({ version }) => String(version) === param("item")));
-  const [permanent] = useState((one ?? latest).deleted);
+export function DeleteSchema(props: { subject: Subject }): VNode | null {
+  // A refresh must not change what the open dialog deletes. The registry compares the revision.
+  const [{ name, latest, revision, settings, versions }] = useState(props.subject);
+  const one = versions.find(({ version }) => String(version) === param("item"));
   if (one === undefined && param("item") !== undefined) return null;
+  const permanent = (one ?? latest).deleted;
+  const live = versions.filter(({ deleted }) => !deleted);
+  const lost = one ? [one] : permanent ? versions : live;
+  const losesSettings = settings.length > 0 && (!one || (!permanent && live.length === 1));
   const what = printable(one ? `version ${one.version} of ${name}` : name);
-  async function run(): Promise<string> {
-    const suffix = one ? `/versions/${one.version}` : "";
-    await callRegistry("DELETE", `/subjects/${segmentOf(name)}${suffix}?permanent=${permanent}`);
-    return `Deleted ${what}.`;
+  async function run(): Promise<Result> {
+    const target = `/subjects/${segmentOf(name)}${one ? `/versions/${one.version}` : ""}`;
+    await callRegistry("DELETE", `${target}?permanent=${permanent}&revision=${revision}`);
+    return done(`${permanent ? "Permanently deleted" : "Soft-deleted"} ${what}.`);
   }
   const remains = one !== undefined && versions.length > 1;
   return (
@@ -66,6 +72,15 @@ export function DeleteSchema({ subject }: { subject: Subject }): VNode | null {
       run={run}
       onDone={() => navigate(remains ? subjectHref(name) : href(["schemas"]), { replace: true })}
     >
+      <p>
+        It deletes <strong>{count(lost.length, "version")}</strong>: {listOf(lost)}.
+        {losesSettings && ` The subject's own settings are deleted too: ${settings.join(", ")}.`}
+      </p>
+      {props.subject.revision !== revision && (
+        <Notice tone="warn">
+          The subject has changed. Close this dialog, and look at it again.
+        </Notice>
+      )}
       {permanent ? (
         <Notice tone="warn">
           This cannot be undone. Records that were written with{" "}
@@ -80,4 +95,9 @@ export function DeleteSchema({ subject }: { subject: Subject }): VNode | null {
       )}
     </ActionDialog>
   );
+}
+
+function listOf(versions: readonly SubjectVersion[]): string {
+  const named = versions.slice(-LISTED_COUNT).map(({ id, version }) => `${version} (id ${id})`);
+  return (versions.length > LISTED_COUNT ? ["the oldest", ...named] : named).join(", ");
 }

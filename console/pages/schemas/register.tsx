@@ -1,9 +1,10 @@
 /** Registers a schema, and tests its compatibility while it is typed. */
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { callRegistry, isNotFound } from "../../lib/api.ts";
+import { callRegistry } from "../../lib/api.ts";
 import type { SchemaType, Subject } from "../../lib/contract.ts";
 import { count, printable } from "../../lib/format.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { navigate, param } from "../../lib/router.ts";
 import { Command } from "../../ui/code.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
@@ -30,6 +31,12 @@ interface Draft {
   readonly references: string;
 }
 
+interface Registered {
+  readonly id: number;
+  readonly version: number;
+  readonly created: boolean;
+}
+
 type Trial = { readonly broken: readonly string[] } | { readonly error: string };
 
 export function Register(props: { subject?: Subject; latest?: StoredSchema | undefined }): VNode {
@@ -43,13 +50,15 @@ export function Register(props: { subject?: Subject; latest?: StoredSchema | und
   const change = (changes: Partial<Draft>): void => setDraft((old) => ({ ...old, ...changes }));
   const { name, type, text, references } = draft;
   const trial = useTrial(draft);
-  async function run(): Promise<string> {
-    const { id, version } = await callRegistry<{ id: number; version: number }>(
+  async function run(): Promise<Result> {
+    const { created, id, version } = await callRegistry<Registered>(
       "POST",
-      `/subjects/${segmentOf(name)}/versions`,
+      `/subjects/${segmentOf(name)}/versions?verbose=true`,
       bodyOf(draft),
     );
-    return `The schema is version ${version} of ${name}, with id ${id}.`;
+    const place = `version ${version} of ${name}, with id ${id}`;
+    if (created) return done(`The schema is ${place}.`);
+    return nothingToDo(`The schema is already registered as ${place}.`);
   }
   const command = (verb: string): string =>
     schemaCommand(verb, [name || "SUBJECT", FILES[type]], {
@@ -142,7 +151,7 @@ async function tryDraft(draft: Draft): Promise<Trial> {
     const { messages } = await callRegistry<{ messages: string[] }>("POST", target, bodyOf(draft));
     return { broken: messages };
   } catch (thrown) {
-    return isNotFound(thrown as Error) ? { broken: [] } : { error: (thrown as Error).message };
+    return { error: (thrown as Error).message };
   }
 }
 

@@ -5,7 +5,7 @@ import { servedBy } from "../../lib/connection.ts";
 import type { SubjectPage, SubjectSummary } from "../../lib/contract.ts";
 import { number, printable } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
-import { useRights } from "../../lib/rights.ts";
+import { needs, useRights } from "../../lib/rights.ts";
 import { hrefWith, param, segments, setParams } from "../../lib/router.ts";
 import { noneVisible } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
@@ -104,13 +104,12 @@ function SubjectList(): VNode {
       summary={SUMMARY}
       actions={
         <>
-          {may("alter-configs") && (
-            <Button
-              icon="edit"
-              label="Default compatibility"
-              href={hrefWith({ dialog: "compatibility" })}
-            />
-          )}
+          <Button
+            icon="edit"
+            label="Default compatibility"
+            href={hrefWith({ dialog: "compatibility" })}
+            unavailable={may("alter-configs") ? undefined : needs("alter-configs", "cluster")}
+          />
           <Button kind="primary" icon="plus" label="Register schema" href={register} />
         </>
       }

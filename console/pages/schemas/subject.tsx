@@ -5,7 +5,7 @@ import { isNotFound } from "../../lib/api.ts";
 import type { Subject, SubjectVersion } from "../../lib/contract.ts";
 import { count, printable } from "../../lib/format.ts";
 import { useApi, useResource } from "../../lib/resource.ts";
-import { useRights } from "../../lib/rights.ts";
+import { needs, type Operation, useRights } from "../../lib/rights.ts";
 import { href, hrefWith, param, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
@@ -34,8 +34,14 @@ export function SubjectView({ name }: { name: string }): VNode {
   );
 }
 
-function ReadableSubject({ name }: { name: string }): VNode {
+/** Gives the reason why an action on the subject is unavailable. */
+function useLacks(name: string): (operation: Operation) => string | undefined {
   const { may } = useRights("subject", name);
+  return (operation) => (may(operation) ? undefined : needs(operation, "subject", name));
+}
+
+function ReadableSubject({ name }: { name: string }): VNode {
+  const lacks = useLacks(name);
   const resource = useApi<Subject>(`/subjects/${segmentOf(name)}`);
   const subject = resource.value;
   if (isNotFound(resource.error)) {
@@ -56,22 +62,20 @@ function ReadableSubject({ name }: { name: string }): VNode {
       }
       actions={
         <>
-          {may("delete") && (
-            <Button
-              icon="trash"
-              iconOnly
-              label="Delete subject"
-              href={hrefWith({ dialog: "delete" })}
-            />
-          )}
-          {may("write") && (
-            <Button
-              kind="primary"
-              icon="plus"
-              label="New version"
-              href={hrefWith({ dialog: "register" })}
-            />
-          )}
+          <Button
+            icon="trash"
+            iconOnly
+            label="Delete subject"
+            href={hrefWith({ dialog: "delete" })}
+            unavailable={lacks("delete")}
+          />
+          <Button
+            kind="primary"
+            icon="plus"
+            label="New version"
+            href={hrefWith({ dialog: "register" })}
+            unavailable={lacks("write")}
+          />
         </>
       }
     >
@@ -92,7 +96,7 @@ function NewVersion({ subject }: { subject: Subject }): VNode | null {
 }
 
 function Versions({ subject }: { subject: Subject }): VNode {
-  const { may } = useRights("subject", subject.name);
+  const lacks = useLacks(subject.name);
   const wanted = param("version") ?? String(subject.latest.version);
   const shown = subject.versions.find(({ version }) => String(version) === wanted);
   const versionHref = ({ version }: SubjectVersion): string => hrefWith({ version, compare: null });
@@ -130,9 +134,12 @@ function Versions({ subject }: { subject: Subject }): VNode {
           title="Compatibility"
           padded
           aside={
-            may("alter-configs") && (
-              <Button compact label="Change" href={hrefWith({ dialog: "compatibility" })} />
-            )
+            <Button
+              compact
+              label="Change"
+              href={hrefWith({ dialog: "compatibility" })}
+              unavailable={lacks("alter-configs")}
+            />
           }
         >
           <div class="field">
@@ -159,7 +166,7 @@ function Versions({ subject }: { subject: Subject }): VNode {
 
 function VersionView({ subject, shown }: { subject: Subject; shown: SubjectVersion }): VNode {
   const { name } = subject;
-  const { may } = useRights("subject", name);
+  const lacks = useLacks(name);
   const others = subject.versions.filter((each) => each !== shown).reverse();
   const other = others.find(({ version }) => String(version) === param("compare"));
   const resource = useResource(
@@ -194,14 +201,13 @@ function VersionView({ subject, shown }: { subject: Subject; shown: SubjectVersi
                 }
               />
             )}
-            {may("delete") && (
-              <Button
-                icon="trash"
-                iconOnly
-                label="Delete version"
-                href={hrefWith({ dialog: "delete", item: shown.version })}
-              />
-            )}
+            <Button
+              icon="trash"
+              iconOnly
+              label="Delete version"
+              href={hrefWith({ dialog: "delete", item: shown.version })}
+              unavailable={lacks("delete")}
+            />
           </>
         }
       >

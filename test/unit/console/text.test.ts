@@ -7,7 +7,6 @@ import { readEvents } from "../../../console/lib/event-stream.ts";
 import { dateTime, duration, printable, size } from "../../../console/lib/format.ts";
 import { indentedJson } from "../../../console/lib/json-text.ts";
 import { sampleBetween, totalRate } from "../../../console/lib/throughput.ts";
-import { parseDump } from "../../../console/pages/records/dump.ts";
 
 const indented = (text: string): string =>
   indentedJson(text)
@@ -101,18 +100,4 @@ it("reads events that are split anywhere", async () => {
   const events = [];
   for await (const event of readEvents(new Response(body))) events.push(event);
   expect(events).toEqual([{ event: "records", id: "7", data: "é\nb" }]);
-});
-
-it.each([
-  ["{", "it is not JSON"],
-  ["[1]", "it is not an object"],
-  ['{"key":"a"}', "value must be"],
-  ['{"value":"a","valueEncoding":"hex"}', "the encoding of value must be"],
-  ['{"value":"a","headers":[{}]}', "each header needs a key"],
-  ['{"value":"a","timestamp":1.5}', "timestamp must be"],
-])("refuses to import the line %s", (line, reason) => {
-  const text = `{"value":null}\r\n\r\n${line}`;
-  expect(() => parseDump(text, { input: "json", keepPartitions: false })).toThrow(
-    `line 3 is not a record: ${reason}`,
-  );
 });

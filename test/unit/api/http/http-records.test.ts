@@ -1,8 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { parseDump } from "../../../../console/pages/records/dump.ts";
 import { textOf } from "../../../../src/api/http/json-body.ts";
-import { recordsOfJson, recordsOfLines } from "../../../../src/api/http/v1/records/record-input.ts";
+import {
+  recordsOfDump,
+  recordsOfJson,
+  recordsOfLines,
+} from "../../../../src/api/http/v1/records/record-input.ts";
 import { recordsJson } from "../../../../src/api/http/v1/records/record-output.ts";
 import {
   recordFromJson,
@@ -57,8 +60,8 @@ test("a record that was read, or that the command printed, is written with the s
       }).toEqual(data);
       const [line = Buffer.alloc(0)] = recordLines(Buffer.from(text));
       expect(recordFromJson(line)).toMatchObject(data);
-      const [imported] = parseDump(text, { input: "json", keepPartitions: true });
-      const [resent] = [...recordsOfJson(JSON.stringify(imported?.record), 1)].filter(Boolean);
+      const options = { firstLine: 1, keepPartitions: true };
+      const [resent] = [...recordsOfDump(text, 1, options)].filter(Boolean);
       expect([bytes(resent?.key), bytes(resent?.value)]).toEqual([data.key, data.value]);
     }
   });

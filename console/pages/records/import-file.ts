@@ -1,0 +1,53 @@
+/** Cuts a file into the parts that an import sends. The broker checks what the lines contain. */
+export interface ImportOptions {
+  /** `lines` makes each line the value of a record. */
+  readonly input: "json" | "lines";
+  readonly keepPartitions: boolean;
+}
+
+const PART_COUNT = 1000;
+const PART_LENGTH = 512 * 1024;
+
+/** Each line of the file as a line of a dump. Empty lines stay, so that the numbers are the file's. */
+export function dumpLinesOf(bytes: ArrayBuffer, input: ImportOptions["input"]): string[] {
+  const text = textOf(bytes);
+  const lines = text.split(text.includes("\n") ? /\r*\n/ : "\r");
+  if (lines.at(-1) === "") lines.pop();
+  if (input === "json") return lines;
+  // Files that were concatenated have byte order marks inside.
+  const values = lines.map((line) => line.replace(/^\ufeff+/, ""));
+  return values.map((value) => value && JSON.stringify({ value }));
+}
+
+function textOf(bytes: ArrayBuffer): string {
+  try {
+    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    // Latin text in UTF-16 is valid UTF-8, with a zero after each letter.
+    if (!text.includes("\0")) return text;
+  } catch {
+    // The error below says what to do.
+  }
+  throw new Error("The file is not UTF-8 text. Save it as UTF-8, or use the command.");
+}
+
+/** The index after the last line of the part that starts at `from`. */
+export function partEnd(lines: readonly string[], from: number): number {
+  const last = Math.min(lines.length, from + PART_COUNT);
+  let length = 0;
+  for (let at = from; at < last; at++) {
+    length += (lines[at] as string).length;
+    if (length > PART_LENGTH && at > from) return at;
+  }
+  return last;
+}
+
+/** FNV-1a, continued from `earlier`. Browsers offer stronger hashes only to pages with TLS. */
+export function hashOf(lines: readonly string[], earlier = 0x811c9dc5): number {
+  let hash = earlier;
+  for (const line of lines) {
+    for (let at = 0; at <= line.length; at++) {
+      hash = Math.imul(hash ^ (at < line.length ? line.charCodeAt(at) : 10), 0x01000193);
+    }
+  }
+  return hash;
+}

@@ -408,7 +408,9 @@ describe("records", () => {
     await open("topics/-typed?dialog=produce");
     await field("Key").fill("it's $HOME");
     await field("Value").fill(BIG_NUMBERS);
-    await field("Headers").fill("source=a b");
+    await button("Add a header").click();
+    await field("Header 1 name").fill("source");
+    await field("Header 1 value").fill("a b");
     await expectAccessible();
     await runShownCommand();
     await submit("Send");
@@ -443,7 +445,7 @@ describe("records", () => {
       buffer: Buffer.from(`${printed}{"valeu":1}\n`),
     });
     await button("Import").click();
-    await shows("Nothing was imported, because line 5");
+    await shows("Nothing was imported. Line 5");
     await expectAccessible();
     await field("File").setInputFiles(file);
     await submit("Import");

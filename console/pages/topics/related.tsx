@@ -7,10 +7,10 @@ import { count } from "../../lib/format.ts";
 import { useRights } from "../../lib/rights.ts";
 import { href, topicHref } from "../../lib/router.ts";
 import { subjectHref } from "../schemas/names.ts";
-import { useSubjectNames } from "../schemas/subject-names.ts";
+import { useSubjects } from "../schemas/subject-names.ts";
 
 export function Related({ topic: { internal, name, retentionHolds } }: { topic: Topic }): VNode {
-  const subjects = useSubjectNames(name, { others: false });
+  const subjects = useSubjects(name, { others: false }).value;
   const [key, value] = [`${name}-key`, `${name}-value`];
   const [subject, cluster] = [useRights("subject", value), useRights("cluster")];
   const canHaveSchema =

@@ -8,6 +8,8 @@ export interface Progress extends ImportOptions {
   readonly recordsCount: number;
   /** The request after those lines, if it may have written records. It must be repeated exactly. */
   readonly unanswered?: { readonly cursor: string; readonly end: number } | undefined;
+  /** When that request was first sent. */
+  readonly sentMs?: number;
   /** Of all these lines. */
   readonly hash: number;
 }

@@ -67,7 +67,7 @@ async function write(
     const written = `${number(progress.recordsCount)} of ${count(total, "record")}`;
     const more = progress.unanswered ? ", and some more may be written" : "";
     return partlyDone(
-      `The import into ${topic.name} stopped after ${written}${more}. ${reason} Import the file again to continue; no record is written twice.`,
+      `The import into ${topic.name} stopped after ${written}${more}. ${reason} Import the file again, and it continues from there.`,
     );
   };
   while (progress.linesCount < lines.length) {
@@ -81,7 +81,8 @@ async function write(
     const hash = progress.unanswered
       ? progress.hash
       : hashOf(lines.slice(from, end), progress.hash);
-    const sending = { ...progress, hash, unanswered: { cursor, end } };
+    const sentMs = (progress.unanswered && progress.sentMs) ?? Date.now();
+    const sending = { ...progress, hash, sentMs, unanswered: { cursor, end } };
     setProgress(topic.id, sending);
     let failure: RequestError | undefined;
     try {

@@ -3,15 +3,18 @@ import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
 import { ottla } from "../../lib/cluster.ts";
 import type { Topic } from "../../lib/contract.ts";
-import { count, printable, size } from "../../lib/format.ts";
+import { count, number, printable, size } from "../../lib/format.ts";
 import { type Result, refused } from "../../lib/results.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox, Field, Select } from "../../ui/fields.tsx";
+import { Notice } from "../../ui/status.tsx";
 import { dumpLinesOf, type ImportOptions } from "./import-file.ts";
 import { progressOf } from "./import-progress.ts";
 import { runImport } from "./import-run.ts";
 import { MAX_FILE_BYTES, useClosed } from "./transfer.ts";
 
+/** The default of `producer.id.expiration.ms`. */
+const KNOWN_MS = 86_400_000;
 const INPUTS = [
   ["json", "A record, as exported"],
   ["lines", "The value of a record"],
@@ -91,6 +94,13 @@ export function Import({ topic, onWritten }: { topic: Topic; onWritten: () => vo
             {count(stopped.recordsCount, "record")} written.{" "}
             {continues ? "It continues from there." : "A new import of it writes them again."}
           </p>
+          {continues && stopped.unanswered && Date.now() - (stopped.sentMs ?? 0) > KNOWN_MS && (
+            <Notice tone="warn">
+              Its last request got no answer, and the brokers may have forgotten it by now. Lines{" "}
+              {number(stopped.linesCount + 1)} to {number(stopped.unanswered.end)} may be written
+              twice.
+            </Notice>
+          )}
           <Checkbox
             label="Start a new import instead"
             value={startsAnew}

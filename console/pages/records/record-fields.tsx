@@ -1,5 +1,6 @@
 /** The controls that edit a record's parts. They change only the bytes that the user changes. */
 import type { ComponentChildren, VNode } from "preact";
+import { useRef } from "preact/hooks";
 import type { TopicRecord } from "../../lib/contract.ts";
 import { Button } from "../../ui/button.tsx";
 import { TextField } from "../../ui/fields.tsx";
@@ -22,10 +23,13 @@ export function ExactField(props: {
   const { leastRows = 1, onChange, value, ...rest } = props;
   const shown = shownText(value);
   const rows = Math.min(Math.max(shown.split("\n", MOST_ROWS).length, leastRows), MOST_ROWS);
+  // Changing back to an input would take the focus away.
+  const isArea = useRef(false);
+  isArea.current ||= rows > 1;
   return (
     <TextField
       {...rest}
-      {...(rows > 1 && { rows })}
+      {...(isArea.current && { rows })}
       mono
       value={shown}
       onChange={(edited) => onChange(applyEdit(value, edited))}

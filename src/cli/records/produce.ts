@@ -243,6 +243,7 @@ class ProduceRun {
   readonly #losses = new Set<ErrorCode>();
   #input: Readable | undefined;
   #stopped = false;
+  #hasFile = false;
   /** A file was not read to its end. */
   #isIncomplete = false;
   /** The error that ended the run before the end of the input. */
@@ -313,6 +314,7 @@ class ProduceRun {
 
   async read(file: string, reader: RecordReader): Promise<void> {
     let line = 0;
+    this.#hasFile ||= file !== STANDARD_INPUT;
     try {
       if (!this.#stopped) this.#input = await openInput(file);
       if (this.#stopped || this.#input === undefined) return this.#unsent(file, 1);
@@ -365,8 +367,7 @@ class ProduceRun {
     if (this.#fatal !== undefined) note(formatError(this.#fatal).text);
     const isDone = this.#failed === 0 && this.#losses.size === 0 && !this.#isIncomplete;
     if (isDone) return EXIT.DONE;
-    const isCutShort = this.#isIncomplete || this.#fatal !== undefined;
-    if (isCutShort && this.#acknowledged > 0 && this.#options.deduplicationId === undefined) {
+    if (this.#hasFile && this.#acknowledged > 0 && this.#options.deduplicationId === undefined) {
       note(`running this again writes its ${count(this.#acknowledged, "record")} a second time`);
     }
     const nothing = this.#acknowledged === 0 && this.#fatal !== undefined;
@@ -409,11 +410,18 @@ class ProduceRun {
       },
       (thrown: unknown) => {
         this.#pending--;
-        const error = toOttlaError(thrown);
+        const error = this.#explained(toOttlaError(thrown));
         if (!OF_ONE_RECORD.has(error.code)) this.#abort(error);
         else this.#fails(`${this.#place(file, line)}: ${error.message} (${error.code})`);
       },
     );
+  }
+
+  /** Brokers refuse a producer id, in Kafka's terms, only to a user who may write to no topic. */
+  #explained(error: OttlaError): OttlaError {
+    if (error.code !== "CLUSTER_AUTHORIZATION_FAILED") return error;
+    const message = `writing to ${this.#topic} needs Write on that topic`;
+    return new OttlaError("TOPIC_AUTHORIZATION_FAILED", message, { cause: error });
   }
 
   #place(file: string, line: number): string {

@@ -1,0 +1,269 @@
+/** Drives producing, importing, scheduling and changing schemas in Chromium. `SCREENSHOTS` names a directory for pictures. */
+import type { Browser, Locator, Page } from "playwright-core";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { Admin, Producer, QueueConsumer } from "../../src/client/index.ts";
+import { SchemaRegistry } from "../../src/client/schema/index.ts";
+import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { accessibilityViolations, launchBrowser, openTab, PHONE } from "./browser.ts";
+
+const SCREEN = { width: 1280, height: 800 };
+const PASSWORD = "sésame";
+
+let cluster: Cluster;
+let admin: Admin;
+let producer: Producer;
+let registry: SchemaRegistry;
+let browser: Browser;
+let page: Page;
+let defects: string[];
+
+beforeAll(async () => {
+  [cluster, browser] = await Promise.all([
+    startCluster({ brokers: 1, secure: true, autoCreateTopics: true }),
+    launchBrowser(),
+  ]);
+  admin = new Admin(cluster.clientOptions);
+  producer = new Producer(cluster.clientOptions);
+  const { caFile, password } = cluster.security;
+  const auth = { username: "admin", password };
+  registry = new SchemaRegistry({ url: cluster.httpUrl, tls: { caFile }, auth });
+  const names = ["bulk", "edited", "avro", "later", "jobs"];
+  await admin.createTopics(names.map((name) => ({ name, partitions: 1 })));
+  await registry.register("avro-value", { schemaType: "AVRO", schema: '"int"' });
+});
+afterAll(async () => {
+  await Promise.all([browser?.close(), admin?.close(), producer?.close()]);
+  await cluster?.stop();
+});
+beforeEach(async () => {
+  // The browser does not know the cluster's own authority.
+  ({ page, defects } = await openTab(browser, { ignoreHTTPSErrors: true, viewport: SCREEN }));
+});
+afterEach(async () => {
+  await page.close();
+  expect(defects).toEqual([]);
+});
+
+const open = (path: string) => page.goto(`${cluster.httpUrl}/console/${path}`);
+const dialog = (): Locator => page.getByRole("dialog");
+const field = (label: string): Locator => dialog().getByLabel(label, { exact: true });
+const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
+const follow = (name: string) => page.getByRole("link", { name, exact: true }).click();
+const shows = (text: string | RegExp) => page.getByText(text).first().waitFor();
+
+/** Waits for a message that is not green. */
+async function warns(text: string | RegExp): Promise<void> {
+  await page.locator('[data-tone]:not([data-tone="good"])', { hasText: text }).first().waitFor();
+}
+
+async function openAs(path: string, user = "admin"): Promise<void> {
+  await open(path);
+  await page.getByLabel("User name").fill(user);
+  await page.getByLabel("Password").fill(user === "admin" ? cluster.security.password : PASSWORD);
+  await press("Log in");
+}
+
+async function stored(topic: string) {
+  const target = `/api/v1/topics/${topic}/records?limit=10000&encoding=text`;
+  return (await page.evaluate<{ records }>(`fetch("${target}").then((r) => r.json())`)).records;
+}
+
+async function picture(name: string): Promise<void> {
+  const directory = process.env["SCREENSHOTS"];
+  if (directory !== undefined) await page.screenshot({ path: `${directory}/write-${name}.png` });
+}
+
+it("checks a whole file, and continues it after a lost answer, Escape and a reload", async () => {
+  const values = Array.from({ length: 5000 }, (_, n) => `v${n}`);
+  const lines = values.map((value, n) => JSON.stringify({ value, timestamp: n }));
+  const choose = (content: readonly string[]) =>
+    field("File").setInputFiles({
+      name: "dump.jsonl",
+      mimeType: "text/plain",
+      buffer: Buffer.from(content.join("\r\n")),
+    });
+  await openAs("topics/bulk?dialog=import");
+  await choose(lines.with(1500, '{"value":{"base64":"!"}}'));
+  await press("Import");
+  await warns(/Nothing was imported. Line 1501.*base64/);
+  expect(await stored("bulk")).toEqual([]);
+
+  let writesCount = 0;
+  await page.route(/\/import\?/, async (route) => {
+    const response = await route.fetch();
+    if (++writesCount === 2) return await route.abort();
+    if (writesCount === 4) {
+      await page.keyboard.press("Escape");
+      await dialog().waitFor({ state: "detached" });
+    }
+    await route.fulfill({ response });
+  });
+  await choose(lines);
+  await press("Import");
+  await warns("stopped after 1,000 of 5,000 records, and some more may be written");
+  await picture("import-lost");
+  await press("Continue");
+  await warns("stopped after 3,000 of 5,000 records");
+  await picture("import-escape");
+
+  await open("topics/bulk?dialog=import");
+  await choose(lines.slice(1));
+  await press("Continue");
+  await warns("differ from those of the import that stopped");
+  await choose(lines);
+  await press("Continue");
+  await shows("Imported 5,000 records.");
+  expect((await stored("bulk")).map(({ timestamp, value }) => [timestamp, value])).toEqual([
+    ...values.entries(),
+  ]);
+  await open("topics/bulk?dialog=import");
+  await dialog().getByRole("button", { name: "Import", exact: true }).waitFor();
+});
+
+it("changes only the edited bytes of a record", async () => {
+  const headers = [
+    { key: "trace", value: "at a\r\nb=c\nd" },
+    { key: "source", value: "app" },
+    { key: "none", value: null },
+  ];
+  await producer.send({ topic: "edited", key: "k\r\n1", value: "one\r\ntwo\nthree", headers });
+  await openAs("topics/edited?record=0-0");
+  expect(await dialog().locator(".headers dd").first().innerText()).toMatch(/\nb=c\nd$/);
+  await picture("record");
+  await follow("Send again");
+  await field("Key").fill("k\n2");
+  await field("Value").fill("one\n2\nthree");
+  await field("Header 2 value").fill("web");
+  await press("Add a header");
+  await field("Header 4 name").fill("source: web");
+  await press("Send");
+  await warns("Put its value into the value field");
+  await picture("edit");
+  expect(await accessibilityViolations(page)).toEqual([]);
+  await page.setViewportSize(PHONE);
+  await field("Header 2 name").scrollIntoViewIfNeeded();
+  await picture("edit-phone");
+  await press("Remove header 4");
+  await press("Send");
+  await shows("Wrote offset 1");
+  expect((await stored("edited"))[1]).toMatchObject({
+    key: "k\r\n2",
+    value: "one\r\n2\nthree",
+    headers: headers.with(1, { key: "source", value: "web" }),
+  });
+});
+
+it.each(["fails", "hangs"])("writes no plain value while the list of subjects %s", async (how) => {
+  await page.route("**/api/v1/subjects?*", async (route) => {
+    if (how === "fails") await route.fulfill({ status: 503 });
+  });
+  await openAs("topics/avro?dialog=produce");
+  await field("Value").fill("1");
+  await press("Send");
+  await warns("not encoded with the subject avro-value");
+  await picture(`subjects-${how}`);
+  expect(await stored("avro")).toEqual([]);
+  if (how === "hangs") return;
+  await open("schemas");
+  await shows("503");
+  expect(await page.getByText("Register the first schema").count()).toBe(0);
+});
+
+it("asks about a mistyped topic and a past time, and reports what was delivered before", async () => {
+  async function schedule(topic: string): Promise<void> {
+    await field("Topic").fill(topic);
+    await field("Deliver").selectOption("At a time");
+    await field("Local time").fill("2025-01-01T09:00:01");
+    await field("Schedule id").fill("once");
+    await press("Schedule");
+    await warns(topic === "later" ? /^the time .* has passed/ : "latr does not exist");
+  }
+  await openAs("schedules?dialog=schedule");
+  await schedule("latr");
+  await picture("schedule");
+  expect(JSON.stringify(await admin.listTopics())).not.toContain("latr");
+  await schedule("later");
+  await field("Make this change anyway").check();
+  await press("Schedule");
+  await shows("Scheduled a record for later.");
+  await expect.poll(() => stored("later")).toHaveLength(1);
+  await follow("Schedule a record");
+  await schedule("later");
+  await field("Make this change anyway").check();
+  await press("Schedule");
+  await warns("Nothing was scheduled: once was delivered");
+  await open("schedules?dialog=cancel&item=later/once");
+  await press("Cancel the record");
+  await warns("once is not pending");
+});
+
+it("sends a dead letter's job back to its queue", async () => {
+  await producer.send({ topic: "jobs", value: "mail" });
+  await using queue = new QueueConsumer({
+    ...cluster.clientOptions,
+    groupId: "mailer",
+    topics: ["jobs"],
+    autoOffsetReset: "earliest",
+  });
+  const offsets: number[] = [];
+  const run = queue.run({
+    eachMessage: async ({ offset, reject }) => {
+      if (offset === 0) await reject("no server");
+      offsets.push(offset);
+    },
+  });
+  await openAs("queues/mailer");
+  await follow("0:0");
+  await follow("Send the job back");
+  await dialog().locator(".command").waitFor();
+  await picture("letter");
+  await press("Send back");
+  await shows("Sent the job back to queue mailer.");
+  await expect.poll(() => offsets).toEqual([0, 1]);
+  expect(await stored("__dead-letters.mailer")).toHaveLength(1);
+  await queue.close();
+  await run;
+});
+
+it("says that a schema exists, and deletes only the versions that it named", async () => {
+  await registry.register("gone", { schemaType: "AVRO", schema: '"int"' });
+  await registry.setCompatibility("NONE", "gone");
+  await openAs("schemas/gone?dialog=register");
+  await press("Register");
+  await warns("already registered as version 1");
+  await follow("Delete subject");
+  await shows(/It deletes 1 version: 1 \(id \d+\).*compatibilityLevel/);
+  await registry.register("gone", { schemaType: "AVRO", schema: '"long"' });
+  await press("Delete");
+  await warns("has changed since it was shown");
+  await picture("delete");
+  expect(await registry.versions("gone")).toEqual([1, 2]);
+});
+
+it("tells a user of few rights what is missing, and asks about a subject that she may not see", async () => {
+  await admin.createUser("ann", PASSWORD);
+  const principal = "User:ann";
+  await admin.createAcls([
+    { principal, operation: "read", resourceType: "topic", resourceName: "edited" },
+    { principal, operation: "all", resourceType: "topic", resourceName: "avro" },
+    { principal, operation: "read", resourceType: "subject", resourceName: "gone" },
+    {
+      principal,
+      permission: "deny",
+      operation: "all",
+      resourceType: "subject",
+      resourceName: "avro-value",
+    },
+  ]);
+  await openAs("topics/avro?dialog=produce", "ann");
+  await field("Value").fill("1");
+  await press("Send");
+  await warns("you may not see whether the subject avro-value exists");
+  expect(await stored("avro")).toEqual([]);
+  await open("topics/edited?record=0-0&dialog=resend");
+  await press("Send");
+  await warns(/write.*topic.*edited/i);
+  await open("schemas/gone");
+  const button = page.getByRole("button", { name: "New version" });
+  expect(await button.getAttribute("title")).toContain("It needs Write on subject gone");
+});

@@ -1,0 +1,174 @@
+/** Imports that are repeated, writes that the broker asks about, and deletions of schemas that were shown. */
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Admin } from "../../src/client/index.ts";
+import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { jsonLines, ottla } from "../support/cli.ts";
+import { callApi } from "../support/http-api.ts";
+
+const PAST = "2020-01-01T00:00:00Z";
+
+let cluster: Cluster;
+let admin: Admin;
+
+beforeAll(async () => {
+  cluster = await startCluster({ brokers: 3, autoCreateTopics: true });
+  admin = new Admin(cluster.clientOptions);
+});
+afterAll(async () => {
+  await admin?.close();
+  await cluster?.stop();
+});
+
+const api = (request: string, body?: unknown) => callApi(cluster.httpUrl, request, body);
+const command = (words: string) =>
+  ottla([...words.split(" "), "-b", cluster.bootstrapServers.join()]);
+const post = (path: string, records: readonly object[], brokerId = 1) =>
+  callApi(
+    cluster.httpUrlOf(brokerId),
+    `POST /topics/${path}`,
+    records.map((each) => JSON.stringify(each)).join("\n"),
+    { "content-type": "application/x-ndjson" },
+  );
+const numbered = (from: number, length: number) =>
+  Array.from({ length }, (_, at) => ({
+    key: at % 2 === 0 ? null : `k${at}`,
+    value: `${from + at}`,
+    timestamp: 1_000 + from + at,
+  }));
+
+async function stored(topic: string) {
+  const { records } = (await api(`GET /topics/${topic}/records?limit=10000&encoding=text`)).json;
+  return records.map(({ key, timestamp, value }) => ({ key, value, timestamp }));
+}
+
+async function registry(method: string, path: string, body?: object, brokerId = 1) {
+  const response = await fetch(cluster.httpUrlOf(brokerId) + path, {
+    method,
+    headers: { "content-type": "application/json" },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  return { status: response.status, headers: response.headers, json: await response.json() };
+}
+
+test("an import's check applies the topic's rules, names the line, and writes nothing", async () => {
+  const configs = { "cleanup.policy": "compact", "max.message.bytes": "1000" };
+  await admin.createTopics([{ name: "checked", partitions: 1, configs }]);
+  const good = { key: "k", value: "v", partition: 0 };
+  for (const [bad, reason] of [
+    [{ ...good, key: null }, "no key"],
+    [{ ...good, value: "x".repeat(1000) }, "max.message.bytes"],
+    [{ ...good, value: { base64: "!" } }, "base64"],
+    [{ ...good, partition: 1 }, "partition"],
+    [{ ...good, deduplication: { id: "a", ttlMs: 1 } }, "deduplication"],
+  ] as const) {
+    const { json } = await post("checked/import/check?keepPartitions=true&firstLine=7", [
+      good,
+      bad,
+    ]);
+    expect(json.error.message).toMatch(new RegExp(`^line 8\\b.*${reason}`));
+  }
+  expect((await post("checked/import/check", [good])).json.records).toBe(1);
+  expect((await post("checked/import?cursor=x", [good])).status).toBe(400);
+  expect((await post("mistyped/import/check", [good])).status).toBe(404);
+  expect(await stored("checked")).toEqual([]);
+});
+
+test("a part that is repeated on any broker, even after partitions were added, is written once", async () => {
+  await admin.createTopics([
+    { name: "twice", partitions: 3, configs: { "max.message.bytes": "1000" } },
+  ]);
+  const [first, second] = [numbered(0, 300), numbered(300, 300)];
+  const { cursor } = (await post("twice/import/check", first)).json;
+  const answers = await Promise.all(
+    [1, 2].map((id) => post(`twice/import?cursor=${cursor}`, first, id)),
+  );
+  expect(answers.map(({ status }) => status)).toEqual([200, 200]);
+  expect((await api("POST /topics/twice/partitions", { partitions: 5 })).status).toBeLessThan(300);
+  const { json } = await post(`twice/import?cursor=${cursor}`, first, 3);
+  expect((await post(`twice/import?cursor=${json.cursor}`, second)).status).toBe(200);
+  expect((await post(`twice/import?cursor=${cursor}`, first)).json.error.field).toBe("cursor");
+  expect(await stored("twice")).toEqual([...first, ...second]);
+});
+
+test("a careful write is refused for a missing topic, a past time and a missing schema", async () => {
+  const asked = async (path: string, record: object = { value: "1" }) =>
+    (await api(`POST /topics/${path}`, record)).json.error;
+  expect(await asked(`typo/records?careful=true&deliverAt=${PAST}`)).toMatchObject({
+    code: "CONFIRMATION_REQUIRED",
+    message: expect.stringMatching(/typo does not exist.*2020-01-01.* has passed/),
+  });
+  expect((await api("GET /topics/typo")).status).toBe(404);
+  await admin.createTopics([{ name: "typed", partitions: 1 }]);
+  expect(await asked("typed/records?careful=true")).toBeUndefined();
+  await registry("POST", "/subjects/typed-value/versions", { schema: '"int"' });
+  expect((await asked("typed/records?careful=true")).message).toContain("subject typed-value");
+  expect(await asked("typed/records?careful=true", { value: null })).toBeUndefined();
+  const encoded = "typed/records?careful=true&valueSubject=typed-value";
+  expect(await asked(encoded, { value: 1 })).toBeUndefined();
+  expect((await asked("typed/records?cron=99+9+*+*+*&scheduleId=a")).message).not.toMatch(
+    /__scheduled|record 0/,
+  );
+});
+
+test("the command asks about a schedule, and reports one that was delivered before", async () => {
+  const create = `schedule create late a --value v --at ${PAST}`;
+  expect((await command(create)).stderr).toMatch(/late does not exist.*has passed.*--confirm/s);
+  expect((await command(`produce late --at ${PAST}`)).stderr).toContain("has passed");
+  expect((await api("GET /topics/late")).status).toBe(404);
+  expect((await command(`${create} --confirm`)).stdout).toBe("scheduled a for late\n");
+  await expect.poll(() => stored("late")).toHaveLength(1);
+  expect(await command(`${create} --confirm`)).toMatchObject({
+    code: 0,
+    stdout: "",
+    stderr: expect.stringContaining("nothing was scheduled"),
+  });
+});
+
+test("the command writes nothing of a file with a bad line", async () => {
+  const directory = await mkdtemp(join(tmpdir(), "ottla-careful-"));
+  try {
+    const file = join(directory, "dump.jsonl");
+    await writeFile(file, `${'{"value":"a"}\n'.repeat(1500)}{"value":{"base64":"!"}}\n`);
+    const { code, stderr, stdout } = await command(`produce whole ${file} --input json`);
+    expect([code, jsonLines(stdout)]).toMatchObject([5, [{ acknowledged: 0, failed: 1 }]]);
+    expect(stderr).toContain("line 1501");
+  } finally {
+    await rm(directory, { recursive: true });
+  }
+});
+
+test("the registry says whether a schema is new, and deletes only the revision that was shown", async () => {
+  const register = (schema: string) =>
+    registry("POST", "/subjects/shown/versions?verbose=true", { schema });
+  expect((await register('"int"')).json.created).toBe(true);
+  expect((await register('"int"')).json.created).toBe(false);
+  const revisionNow = async () => (await api("GET /subjects/shown")).json.revision;
+  const revision = await revisionNow();
+  await register('"long"');
+  for (const path of ["/subjects/shown", "/subjects/shown/versions/1"]) {
+    expect((await registry("DELETE", `${path}?revision=${revision}`)).status).toBe(409);
+  }
+  const current = `/subjects/shown?revision=${await revisionNow()}`;
+  expect((await registry("DELETE", current, undefined, 2)).json).toEqual([1, 2]);
+
+  await registry("PUT", "/mode/odd", { mode: "IMPORT" });
+  const imported = await registry("POST", "/subjects/odd/versions", { schema: '"nope"', id: 900 });
+  expect(imported.headers.get("warning")).toBe(`299 - ${JSON.stringify(imported.json.warning)}`);
+});
+
+test("after an outage, a part is repeated exactly, and a silent registry is no missing schema", async () => {
+  await admin.createTopics([{ name: "outage", partitions: 3, replicationFactor: 3 }]);
+  const records = numbered(0, 100);
+  const { cursor } = (await post("outage/import/check", records)).json;
+  const write = () => post(`outage/import?cursor=${cursor}`, records);
+  await Promise.all([2, 3].map((id) => cluster.killBroker(id)));
+  expect((await write()).status).toBeGreaterThanOrEqual(500);
+  const careful = await api("POST /topics/outage/records?careful=true", { value: "plain" });
+  expect(careful.json.error.message).toContain("the schema registry does not answer");
+  await Promise.all([2, 3].map((id) => cluster.startBroker(id)));
+  await expect.poll(async () => (await write()).status, { timeout: 60_000 }).toBe(200);
+  await expect.poll(() => stored("outage"), { timeout: 60_000 }).toEqual(records);
+}, 180_000);

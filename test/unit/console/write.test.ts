@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { dumpLinesOf, partEnd } from "../../../console/pages/records/import-file.ts";
 import { applyEdit, shownText } from "../../../console/pages/records/line-breaks.ts";

@@ -1,4 +1,6 @@
 /** Imports that are repeated, writes that the broker asks about, and deletions of schemas that were shown. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -127,7 +129,7 @@ test("the command asks about a schedule, and reports one that was delivered befo
   });
 });
 
-test("the command writes nothing of a file with a bad line", async () => {
+test("the command writes nothing of a file with a bad line, and fails if it is interrupted", async () => {
   const directory = await mkdtemp(join(tmpdir(), "ottla-careful-"));
   try {
     const file = join(directory, "dump.jsonl");
@@ -135,6 +137,17 @@ test("the command writes nothing of a file with a bad line", async () => {
     const { code, stderr, stdout } = await command(`produce whole ${file} --input json`);
     expect([code, jsonLines(stdout)]).toMatchObject([5, [{ acknowledged: 0, failed: 1 }]]);
     expect(stderr).toContain("line 1501");
+    await writeFile(file, "a\n".repeat(1000));
+    const slow = ["produce", "whole", file, "--rate", "1", "-b", cluster.bootstrapServers.join()];
+    await admin.createTopics([{ name: "whole", partitions: 1 }]);
+    const child = spawn(process.execPath, ["dist/cli/main.js", ...slow], { stdio: "ignore" });
+    const exited = once(child, "exit");
+    try {
+      await expect.poll(() => stored("whole"), { timeout: 30_000 }).not.toEqual([]);
+    } finally {
+      child.kill("SIGINT");
+    }
+    expect((await exited)[0]).toBe(5);
   } finally {
     await rm(directory, { recursive: true });
   }

@@ -41,6 +41,8 @@ it("sends a long line in a part of its own", () => {
 
 it.each([
   "{",
+  "[",
+  "{]",
   "[1]",
   '{"key":"a"}',
   '{"value":{"base64":"!"}}',

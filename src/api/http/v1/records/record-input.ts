@@ -103,6 +103,10 @@ export function* recordsOfDump(
   for (const line of linesOf(text, firstLine)) {
     yield;
     if (line === undefined) continue;
+    if (line.text === "[" || line.text === "{") {
+      const message = `${line.place} starts JSON that spans several lines; expected one record per line, as \`jq -c\` prints`;
+      throw new OttlaError("INVALID_REQUEST", message, { field: line.place });
+    }
     const { ownCount } = yield* checkJson(line.text, line.place);
     const isSmall = line.text.startsWith("[") || ownCount <= MEMBERS_COUNT;
     const list = isSmall ? recordList(line.text) : undefined;

@@ -1,5 +1,6 @@
 /** The routes that import a file in parts: check every part first, and then write each once. */
 
+import { OttlaError } from "../../../../core/model/errors.ts";
 import { checkImport, nextCursor, writeImport } from "../../../services/gateway/import.ts";
 import { decodeImportCursor, encodeImportCursor } from "../../../services/gateway/import-cursor.ts";
 import { invalid } from "../../errors.ts";
@@ -52,6 +53,8 @@ async function checked({
   params: { topic },
   query,
 }: Call<"topic", ImportCheckQuery>) {
+  const denied = exchange.broker.refusal("Produce", "write", "topic", topic);
+  if (denied !== undefined) throw new OttlaError(denied.code, denied.message);
   if (countsAsInternal(topic, exchange.broker.image().metadataVersion)) {
     throw invalid("topic", topic, "expected a topic that is not internal");
   }

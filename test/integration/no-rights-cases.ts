@@ -114,6 +114,7 @@ const PROXY_RECORDS = { records: [{ value: "v" }] };
 
 export const HTTP_QUERIES: Readonly<Record<string, string>> = {
   "DELETE /api/v1/topics/{topic}/records": "?before=end",
+  "POST /api/v1/topics/{topic}/import": "?cursor=1.0.1.1000",
   "DELETE /api/v1/topics/{topic}/schedules": "?scheduleId=x",
   "DELETE /api/v1/topics/{topic}/holds": "?groupId=g",
   "GET /api/v1/rights": "?resourceType=topic&resourceName=t",

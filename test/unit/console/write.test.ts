@@ -15,12 +15,12 @@ it.each([
   expect(applyEdit(text, edited)).toBe(expected);
 });
 
-it("changes only the typed character", () => {
+it("changes only the typed character", async () => {
   const texts = fc.string({ unit: fc.constantFrom("a", "\r\n", "\n", "\rb") });
   const property = fc.property(texts, texts, (front, back) => {
     expect(applyEdit(front + back, shownText(`${front}x${back}`))).toBe(`${front}x${back}`);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 const linesOf = (text: string, encoding: BufferEncoding = "utf8") =>

@@ -137,6 +137,8 @@ export const HTTP_BODIES: Readonly<Record<string, unknown>> = {
   "POST /api/v1/topics/{topic}/partitions": { partitions: 9 },
   "PATCH /api/v1/topics/{topic}/configs": { configs: { "retention.ms": "1000" } },
   "POST /api/v1/topics/{topic}/records": { value: "v" },
+  "POST /api/v1/topics/{topic}/import/check": { value: "v" },
+  "POST /api/v1/topics/{topic}/import": { value: "v" },
   "POST /api/v1/topics/{topic}/trace": { key: "k", value: "v" },
   "POST /api/v1/groups/{group}/reset-offsets": { to: { type: "earliest" }, execute: true },
   "POST /api/v1/queues/{group}/pause": {},

@@ -83,6 +83,8 @@ interface Entry extends Logged, Timed {
   lastStartMs: number;
 }
 
+const START_AHEAD_MS = 60_000;
+
 interface HeldCall extends Call {
   /** When the call stops waiting for markers. */
   readonly untilMs: number;
@@ -571,9 +573,13 @@ export class TransactionShard implements StateMachine {
   }
 }
 
-/** Start times of one id only rise, so they identify its transactions. An epoch may span several. */
+/**
+ * Start times of one id rise, so they identify its transactions. An epoch may span several. After a clock
+ * that was far ahead, they return to the present, or no transaction would ever look old.
+ */
 function markStart(entry: Entry, now: Now): void {
-  entry.startTimeMs = Math.max(now.wallMs, entry.startTimeMs + 1, entry.lastStartMs + 1);
+  const nextMs = Math.max(now.wallMs, entry.startTimeMs + 1, entry.lastStartMs + 1);
+  entry.startTimeMs = nextMs - now.wallMs > START_AHEAD_MS ? now.wallMs : nextMs;
 }
 
 function identityOf({ producerId, producerEpoch }: ProducerIdentity): ProducerIdentity | undefined {

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import { listFilter, unknownStates } from "../../../../src/core/transaction/list-filter.ts";
 import { decodeValue } from "../../../../src/core/transaction/records.ts";
@@ -44,6 +44,16 @@ describe("an operator's abort of the transaction that began at a given time", ()
       expect(f.state).toBe("Ongoing");
     },
   );
+
+  test("start times return to the present after a clock that was far ahead", () => {
+    const f = new ShardFixture();
+    const producer = f.begun();
+    const next = f.settled(f.end(producer, true));
+    const now = { ...f.now, wallMs: 5 };
+    vi.spyOn(f, "now", "get").mockReturnValue(now);
+    f.logged(f.add(next, 0));
+    expect(startOf(f)).toBe(5);
+  });
 
   test("spares that of a new producer in the same millisecond", () => {
     const f = new ShardFixture();

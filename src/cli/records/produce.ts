@@ -410,18 +410,11 @@ class ProduceRun {
       },
       (thrown: unknown) => {
         this.#pending--;
-        const error = this.#explained(toOttlaError(thrown));
+        const error = toOttlaError(thrown);
         if (!OF_ONE_RECORD.has(error.code)) this.#abort(error);
         else this.#fails(`${this.#place(file, line)}: ${error.message} (${error.code})`);
       },
     );
-  }
-
-  /** Brokers refuse a producer id, in Kafka's terms, only to a user who may write to no topic. */
-  #explained(error: OttlaError): OttlaError {
-    if (error.code !== "CLUSTER_AUTHORIZATION_FAILED") return error;
-    const message = `writing to ${this.#topic} needs Write on that topic`;
-    return new OttlaError("TOPIC_AUTHORIZATION_FAILED", message, { cause: error });
   }
 
   #place(file: string, line: number): string {

@@ -36,7 +36,7 @@ export const IMPORT_ROUTES: readonly Route[] = [
     accepts: { [NDJSON_TYPE]: NewRecord },
     response: ImportPart,
     handle: async (call) => {
-      requireQuota(call.exchange, "producer_byte_rate");
+      await requireQuota(call.exchange, "producer_byte_rate");
       const cursor = decodeImportCursor(call.query.cursor);
       const { records, target } = await checked(call);
       // Nothing may fail after the write, because a status below 500 promises that nothing was written.

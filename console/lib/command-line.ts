@@ -35,3 +35,11 @@ export function commandLine(
   const words = dashed ? [...flags, "--", ...names] : [...names, ...flags];
   return ["ottla", command, ...words.map(quote)].join(" ");
 }
+
+/** Adds `--confirm` after the last option, which may be before the names. */
+export function confirmed(line: string): string {
+  const command = line.replace(/'[^']*'/g, (word) => "_".repeat(word.length));
+  const names = command.lastIndexOf(" -- ");
+  const at = names < 0 ? line.length : names;
+  return `${line.slice(0, at)} --confirm${line.slice(at)}`;
+}

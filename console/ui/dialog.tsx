@@ -3,6 +3,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { RequestError } from "../lib/api.ts";
+import { confirmed } from "../lib/command-line.ts";
 import { printable } from "../lib/format.ts";
 import { refreshAll } from "../lib/resource.ts";
 import { isUnfinished, type Result, refused, show } from "../lib/results.ts";
@@ -62,7 +63,7 @@ export function ActionDialog(
     disabled?: boolean;
     command: string | undefined;
     /** An error counts as a refusal. `confirm` is true once the user has accepted the loss that the broker named. */
-    run: (confirm: boolean) => Promise<Result | string>;
+    run: (confirm: boolean) => Promise<Result>;
     /** Replaces closing the dialog after success. */
     onDone?: () => void;
   },
@@ -83,7 +84,7 @@ export function ActionDialog(
     try {
       const result = await props.run(asked?.isAccepted === true);
       setLoss(undefined);
-      return typeof result === "string" ? { outcome: "done", message: result } : result;
+      return result;
     } catch (thrown) {
       const isAsking = (thrown as RequestError).code === "CONFIRMATION_REQUIRED";
       setLoss(isAsking ? { command: props.command, isAccepted: false } : undefined);
@@ -129,7 +130,7 @@ export function ActionDialog(
             />
           )}
           {props.command !== undefined && (
-            <Command line={props.command + (asked?.isAccepted ? " --confirm" : "")} />
+            <Command line={asked?.isAccepted ? confirmed(props.command) : props.command} />
           )}
         </div>
         <div class="dialog-footer">

@@ -1,7 +1,7 @@
 /** The console's pure functions. test/console drives its pages in a browser. */
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { commandLine, quote } from "../../../console/lib/command-line.ts";
+import { commandLine, confirmed, quote } from "../../../console/lib/command-line.ts";
 import type { Cluster } from "../../../console/lib/contract.ts";
 import { readEvents } from "../../../console/lib/event-stream.ts";
 import { dateTime, duration, printable, size } from "../../../console/lib/format.ts";
@@ -50,6 +50,13 @@ describe("command lines", () => {
       "ottla topic create --config a=1 --config b=2 --execute -b host:1 -- -x",
     );
   });
+
+  it("put --confirm among the options", () => {
+    expect(confirmed("ottla topic alter -- -x")).toBe("ottla topic alter --confirm -- -x");
+    expect(confirmed("ottla topic alter t --config 'a= -- b'")).toBe(
+      "ottla topic alter t --config 'a= -- b' --confirm",
+    );
+  });
 });
 
 it("formats sizes, durations, impossible times and control characters", () => {
@@ -58,7 +65,7 @@ it("formats sizes, durations, impossible times and control characters", () => {
     "1023 B",
     "1.5 KiB",
     "1 GiB",
-    "–",
+    "unknown",
   ]);
   expect([12, 1500, 200_000, 604_800_000].map(duration)).toEqual([
     "12 ms",

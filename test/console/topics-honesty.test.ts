@@ -169,7 +169,7 @@ it("empties only what it showed, and names all that a deletion loses", async () 
   await admin.createSchedule({ topic, scheduleId: "later", value: "x", delayMs: 3_600_000 });
   await confirmName(topic);
   await button("Delete topic").click();
-  await shows("more would be lost than was shown: 1 pending schedule.");
+  await shows("what would be lost has changed since it was shown");
   await expect.poll(losses, WAIT).toContain("1 pending schedule.");
   expect(await losses()).toContain("The offsets of group billing, which has not read 2 records.");
   expect(await accessibilityViolations(page)).toEqual([]);
@@ -178,6 +178,12 @@ it("empties only what it showed, and names all that a deletion loses", async () 
   await picture("delete-phone");
   const { stdout } = await ottla(`topic delete ${topic} --dry-run`);
   for (const sentence of await losses()) expect(stdout).toContain(sentence);
+  // Further records are of a kind that was shown, but nobody has agreed to lose them.
+  await fill(topic, 1);
+  await button("Delete topic").click();
+  await expect.poll(losses, WAIT).toContain("3 records.");
+  await page.getByLabel("The topic is in use").check();
+  await fill(topic, 1);
   await button("Delete topic").click();
   await shows("Deleted topic orders.");
 });

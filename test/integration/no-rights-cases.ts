@@ -114,7 +114,7 @@ const PROXY_RECORDS = { records: [{ value: "v" }] };
 
 export const HTTP_QUERIES: Readonly<Record<string, string>> = {
   "DELETE /api/v1/topics/{topic}/records": "?before=end",
-  "POST /api/v1/topics/{topic}/import": "?cursor=1.0.1.1000",
+  "POST /api/v1/topics/{topic}/import": "?cursor=x.1.0.1.1000",
   "DELETE /api/v1/topics/{topic}/schedules": "?scheduleId=x",
   "DELETE /api/v1/topics/{topic}/holds": "?groupId=g",
   "GET /api/v1/rights": "?resourceType=topic&resourceName=t",
@@ -126,6 +126,7 @@ export const HTTP_QUERIES: Readonly<Record<string, string>> = {
 export const HTTP_BODIES: Readonly<Record<string, unknown>> = {
   "POST /api/v1/session": {},
   "POST /api/v1/backups": {},
+  "POST /api/v1/topics/{topic}/empty": { id: "x", partitions: [{ partition: 0, before: 1 }] },
   "POST /api/v1/cluster/rebalance": { execute: true },
   "POST /api/v1/cluster/upgrade": { execute: true },
   "POST /api/v1/brokers/{id}/decommission": { execute: true },

@@ -1,15 +1,15 @@
 /** The dialogs that lose data. Each lists what the broker says would be lost, and confirms exactly that. */
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
-import { get, isNotFound, path, send } from "../../lib/api.ts";
+import { get, isNotFound, path, type RequestError, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Emptied, Emptying, Losses, Topic } from "../../lib/contract.ts";
 import { shownId } from "../../lib/format.ts";
 import { type Resource, useResource } from "../../lib/resource.ts";
 import { done, nothingToDo, type Result } from "../../lib/results.ts";
-import { href, navigate, type Query, topicHref } from "../../lib/router.ts";
+import { href, navigate, type Query, queryString, topicHref } from "../../lib/router.ts";
 import { ActionDialog, Dialog } from "../../ui/dialog.tsx";
-import { TextField } from "../../ui/fields.tsx";
+import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 
@@ -26,9 +26,32 @@ function useLosses({ id: currentId, name }: Topic, query: Query): Resource<Losse
   return resource.error === undefined ? resource : { ...resource, value: undefined };
 }
 
-function shownQuery({ id, losses }: Losses): string {
-  const shown = [...new Set(losses.map(({ kind }) => kind))].join(",");
-  return String(new URLSearchParams({ id, shown }));
+interface Removal {
+  readonly remove: (target: string, query?: Query) => Promise<void>;
+  /** Appears once the losses have changed under the user, as they always do in a busy topic. */
+  readonly choice: VNode | false;
+}
+
+function useRemoval(shown: Losses | undefined): Removal {
+  const [isInUse, setIsInUse] = useState(false);
+  const [acceptsMore, setAcceptsMore] = useState(false);
+  async function remove(target: string, query: Query = {}): Promise<void> {
+    const { checksum, id } = shown!;
+    try {
+      await send(
+        "DELETE",
+        target + queryString({ ...query, id, checksum: !acceptsMore && checksum }),
+      );
+    } catch (thrown) {
+      if ((thrown as RequestError).field === "checksum") setIsInUse(true);
+      throw thrown;
+    }
+  }
+  const label = "The topic is in use. Also give up whatever is added until I confirm";
+  const choice = isInUse && (
+    <Checkbox label={label} value={acceptsMore} onChange={setAcceptsMore} />
+  );
+  return { remove, choice };
 }
 
 function LossList(props: {
@@ -69,8 +92,9 @@ export function DeleteTopic({ topic }: { topic: Topic }): VNode {
   const [typed, setTyped] = useState("");
   const resource = useLosses(topic, { of: "topic" });
   const shown = resource.value;
+  const { choice, remove } = useRemoval(shown);
   const run = (): Promise<Result> =>
-    send("DELETE", `${path`/topics/${name}`}?${shownQuery(shown!)}`).then(
+    remove(path`/topics/${name}`).then(
       () => done(`Deleted topic ${name}.`),
       unlessGone(`Topic ${name} was already deleted.`),
     );
@@ -87,6 +111,7 @@ export function DeleteTopic({ topic }: { topic: Topic }): VNode {
       <LossList resource={resource} title="This cannot be undone. With the topic, you lose:">
         The topic has no records, schedules or groups. Only its settings are lost.
       </LossList>
+      {choice}
       <TextField label="Type the topic's name to confirm" value={typed} onChange={setTyped} />
     </ActionDialog>
   );
@@ -152,8 +177,9 @@ export function EndHold({ topic, groupId }: { topic: Topic; groupId: string }): 
   const queue = shownId(groupId);
   const resource = useLosses(topic, { of: "hold", groupId });
   const shown = resource.value;
+  const { choice, remove } = useRemoval(shown);
   const run = (): Promise<Result> =>
-    send("DELETE", `${path`/topics/${name}/holds?groupId=${groupId}`}&${shownQuery(shown!)}`).then(
+    remove(path`/topics/${name}/holds`, { groupId }).then(
       () => done(`Ended the hold of ${queue}.`),
       unlessGone(`${queue} no longer has a hold on ${name}.`),
     );
@@ -170,6 +196,7 @@ export function EndHold({ topic, groupId }: { topic: Topic; groupId: string }): 
         resource={resource}
         title="Retention will remove records even if this queue has not finished them. You lose:"
       />
+      {choice}
       <p>
         This adds the queue to the setting <code>share.retention.hold.excluded.groups</code>. If a
         resource file has this topic, add it there too.

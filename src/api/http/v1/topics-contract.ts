@@ -38,11 +38,10 @@ const shownId = z
   .min(1)
   .max(64)
   .describe("Refuses a topic with another id as PREVIEW_OUTDATED");
-const shownKinds = z
+const shownChecksum = z
   .string()
-  .transform((text) => text.split(",").filter((kind) => kind !== ""))
-  .pipe(z.array(z.enum(LOSS_KINDS)))
-  .describe("The kinds of loss that were shown, with commas. Another kind is PREVIEW_OUTDATED");
+  .max(64)
+  .describe("Of a preview. If the losses have changed, the answer is PREVIEW_OUTDATED");
 
 /** `PATCH /api/v1/topics/{topic}/configs` */
 export const SettingsChange = z.strictObject({
@@ -103,7 +102,7 @@ export type RetentionHold = z.infer<typeof RetentionHold>;
 export const EndHoldQuery = z.strictObject({
   groupId: z.string().min(1),
   id: shownId.optional(),
-  shown: shownKinds.optional(),
+  checksum: shownChecksum.optional(),
 });
 
 /** `DELETE /api/v1/topics/{topic}` */
@@ -125,6 +124,7 @@ const ends = z.array(
 
 export const Losses = z.object({
   id: z.string(),
+  checksum: z.string().describe("For a request that applies only to these losses"),
   partitions: ends,
   losses: z.array(
     z.object({

@@ -3,6 +3,8 @@
 import { exclusionOf } from "../../../client/admin/hold-admin.ts";
 import type { Admin, GroupListing, TopicDescription } from "../../../client/index.ts";
 import { backlogsOf, deadCount } from "../../../client/queue/admin/letters.ts";
+import { utf8 } from "../../../core/base/bytes.ts";
+import { murmur2 } from "../../../core/base/murmur2.ts";
 import { formatSize } from "../../../core/base/quantities.ts";
 import { count, named } from "../../../core/base/text.ts";
 import { queueOfLetterTopic, queueOfRedriveGroup } from "../../../core/model/dead-letters.ts";
@@ -23,6 +25,8 @@ export interface LossPreview {
   /** Where each partition ends. Null if its leader did not answer. */
   readonly partitions: readonly { readonly partition: number; readonly before: number | null }[];
   readonly losses: readonly Loss[];
+  /** Of the partitions and the losses. */
+  readonly checksum: string;
 }
 
 export type Removal =
@@ -67,7 +71,9 @@ export async function previewLoss(
     partition,
     before: usageOf(topic.name, partition).highWatermark,
   }));
-  return { id: topic.id, partitions, losses: parts.flat() };
+  const losses = parts.flat();
+  const checksum = (murmur2(utf8(JSON.stringify([partitions, losses]))) >>> 0).toString(16);
+  return { id: topic.id, partitions, losses, checksum };
 }
 
 /** A name can be used again, and an id cannot. */
@@ -83,12 +89,11 @@ export function replacedError(name: string, shownId: string): OttlaError {
   return new OttlaError("PREVIEW_OUTDATED", message, { field: "id" });
 }
 
-/** Counts change all the time in a topic that is in use, so only a new kind of loss outdates a preview. */
-export function requireShown({ losses }: LossPreview, shown: readonly LossKind[]): void {
-  const added = losses.filter(({ kind }) => !shown.includes(kind));
-  if (added.length === 0) return;
-  const message = `more would be lost than was shown: ${added.map(({ sentence }) => sentence).join(" ")}`;
-  throw new OttlaError("PREVIEW_OUTDATED", message, { field: "shown" });
+/** Any change outdates a preview. To delete a topic that is in use, a request names only its id. */
+export function requireShown({ checksum }: LossPreview, shown: string): void {
+  if (checksum === shown) return;
+  const message = "what would be lost has changed since it was shown, so nothing was changed";
+  throw new OttlaError("PREVIEW_OUTDATED", message, { field: "checksum" });
 }
 
 function ofRecords({ deletesTopic, topic, usageOf }: Subject): Loss[] {

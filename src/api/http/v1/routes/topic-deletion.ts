@@ -6,7 +6,6 @@ import { mayHold } from "../../../../core/metadata/image-configs.ts";
 import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
 import { done, nothingToDo, partlyDone } from "../../../../core/model/outcome.ts";
 import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
-import type { LossKind } from "../../../services/inspect/loss-kinds.ts";
 import { deleteInEach, deletionError } from "../../../services/inspect/record-deletion.ts";
 import {
   type LossPreview,
@@ -61,7 +60,7 @@ export const TOPIC_DELETION_ROUTES: readonly Route[] = [
     handle: async (call) => {
       const { exchange, gateway, query } = call;
       const topic = await shownTopic(call, query.id);
-      await checkShown(call, topic, { of: "topic" }, query.shown);
+      await checkShown(call, topic, { of: "topic" }, query.checksum);
       const { id, name } = topic;
       await gateway
         .withLocalAdmin(exchange.caller, (admin) =>
@@ -82,9 +81,9 @@ export const TOPIC_DELETION_ROUTES: readonly Route[] = [
     query: EndHoldQuery,
     handle: async (call) => {
       const { exchange, gateway } = call;
-      const { groupId, id, shown } = call.query;
+      const { checksum, groupId, id } = call.query;
       const topic = await shownTopic(call, id);
-      await checkShown(call, topic, { of: "hold", groupId }, shown);
+      await checkShown(call, topic, { of: "hold", groupId }, checksum);
       await gateway.withLocalAdmin(exchange.caller, (admin) =>
         admin.endRetentionHold(topic.name, groupId),
       );
@@ -201,7 +200,7 @@ async function checkShown(
   call: Call<"topic">,
   topic: TopicDescription,
   removal: Removal,
-  shown: readonly LossKind[] | undefined,
+  shown: string | undefined,
 ): Promise<void> {
   if (shown !== undefined) requireShown(await preview(call, topic, removal), shown);
 }

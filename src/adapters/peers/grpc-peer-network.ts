@@ -4,6 +4,7 @@
  * detection. A refused or broken connection ends its streams at once, and an unresponsive peer is
  * detected up to 1.5 s after the keepalive timeout.
  */
+
 import {
   type ChannelOptions,
   type Client,
@@ -30,6 +31,7 @@ import { cutOff } from "../grpc/cut-off.ts";
 import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage, streamBelow } from "../grpc/direct-writer.ts";
 import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
+import { plainDetails } from "../http2/connection-error.ts";
 import { DialingClient } from "../http2/dialing-client.ts";
 import type { KeepaliveTiming } from "../http2/keepalive.ts";
 import type { PeerTls } from "../tls/peer-tls.ts";
@@ -191,7 +193,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
       receive(message);
     });
     call.on("error", ({ code, details }: ServiceError) =>
-      stream.ended(`${status[code] ?? code}: ${details}`),
+      stream.ended(`${status[code] ?? code}: ${plainDetails(details)}`),
     );
     call.on("end", () => stream.ended("the peer ended the stream"));
     return stream;

@@ -2,7 +2,9 @@
  * Encodes and decodes messages, and converts a gRPC status to an error. All transports share this
  * code.
  */
+
 import { type ServiceError, status } from "@grpc/grpc-js";
+import { plainDetails } from "../../adapters/http2/connection-error.ts";
 import { RequestWriter } from "../../adapters/http2/request-writer.ts";
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
@@ -31,9 +33,6 @@ export function deserializer<Name extends keyof Calls>(
     codec.decode(new Uint8Array(buffer, byteOffset, byteLength));
 }
 
-/** Extracts the system's connection error from the text that grpc-js wraps around it. */
-const WRAPPED =
-  /^.*No connection established\. Last error: (?:Error: )?|\s*\.? Resolution note: .*$/gs;
 /**
  * How grpc-js refuses an unknown method. It uses the same status for a call whose request or response
  * was lost with its connection, and for HTTP status 404.
@@ -53,7 +52,7 @@ export function statusError(error: ServiceError, what: string): OttlaError {
       ...(typeof field === "string" && field !== "" ? { field } : {}),
     });
   }
-  const message = `${what}: ${error.details.replace(WRAPPED, "")}`;
+  const message = `${what}: ${plainDetails(error.details)}`;
   if (error.code === status.UNIMPLEMENTED && error.details.startsWith(UNKNOWN_METHOD)) {
     return new OttlaError(
       "UNSUPPORTED_VERSION",

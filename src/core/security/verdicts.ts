@@ -39,7 +39,22 @@ function verdict(found: Mistake | undefined, isStored: boolean, warnings: string
 }
 
 export function aclVerdict(acl: AclBinding, stored: Stored, facts: AccessFacts): Verdict {
-  return verdict(aclMistake(acl, facts), stored.acls.has(aclKey(acl)), aclWarnings(acl, facts));
+  const warnings = [...aclWarnings(acl, facts), ...caseWarnings(acl.principal, stored, facts)];
+  return verdict(aclMistake(acl, facts), stored.acls.has(aclKey(acl)), warnings);
+}
+
+/** A certificate or a token may have the name as it is written, so this is no mistake. */
+function caseWarnings(principal: string, stored: Stored, facts: AccessFacts): string[] {
+  const name = /^User:(.+)$/s.exec(principal)?.[1];
+  if (name === undefined || stored.scramCredentials.has(name) || facts.staticUsers.has(name))
+    return [];
+  const lower = name.toLowerCase();
+  const meant = [...stored.scramCredentials.keys(), ...facts.staticUsers].find(
+    (user) => user.toLowerCase() === lower,
+  );
+  return meant === undefined
+    ? []
+    : [`${principal} does not match the user ${meant}, because case matters`];
 }
 
 /** For setting the user's password. */

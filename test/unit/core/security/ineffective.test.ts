@@ -32,6 +32,13 @@ const ACCEPTED = { refusal: undefined, warnings: [] };
 const ofAcl = (acl: Partial<AclBinding>, facts: Partial<AccessFacts> = {}) =>
   aclVerdict({ ...DENY, ...acl }, EMPTY_IMAGE, { ...FACTS, ...facts });
 
+it("warns of a principal that differs from a user only in case", () => {
+  expect(ofAcl({ principal: "User:Legacy" }).warnings).toEqual([
+    "User:Legacy does not match the user legacy, because case matters",
+  ]);
+  expect(ofAcl({ principal: "User:legacy" })).toEqual(ACCEPTED);
+});
+
 it.each<[Partial<AclBinding>, string]>([
   [{ resourceName: "shop.*" }, 'did you mean the prefix "shop."?'],
   [{ resourceName: "shop.*", patternType: "prefixed" }, 'the prefix "shop."'],

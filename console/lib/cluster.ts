@@ -59,12 +59,15 @@ async function load(signal: AbortSignal): Promise<Cluster> {
   return next;
 }
 
+/** The security of the listener that serves the page. */
+export function ownListener(): ClientSecurity["grpc"] {
+  const mechanisms = session.value?.loginRequired ? ["PLAIN"] : [];
+  return { tls: location.protocol === "https:", mechanisms };
+}
+
 /** A broker of an older release does not describe its listeners, so they are taken to be like the console's. */
 export function securityOf({ security }: Cluster): ClientSecurity {
-  const listener = {
-    tls: location.protocol === "https:",
-    mechanisms: session.value?.loginRequired ? ["PLAIN"] : [],
-  };
+  const listener = ownListener();
   return security ?? { kafka: listener, grpc: listener, caFile: null, passwordFile: null };
 }
 

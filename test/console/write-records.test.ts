@@ -1,6 +1,6 @@
 /** Drives producing, importing, scheduling and changing schemas in Chromium. `SCREENSHOTS` names a directory for pictures. */
 import type { Browser, Locator, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { Admin, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { SchemaRegistry } from "../../src/client/schema/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
@@ -266,4 +266,62 @@ it("tells a user of few rights what is missing, and asks about a subject that sh
   await open("schemas/gone");
   const button = page.getByRole("button", { name: "New version" });
   expect(await button.getAttribute("title")).toContain("It needs Write on subject gone");
+});
+
+it("sends a copy to the original's partition, wherever its producer put the key", async () => {
+  await admin.createTopics([{ name: "spread", partitions: 2 }]);
+  for (const partition of [0, 1]) {
+    await producer.send({ topic: "spread", partition, key: "sku-1", value: "100" });
+  }
+  await openAs("topics/spread");
+  await shows("sku-1");
+  for (const partition of [0, 1]) {
+    await open(`topics/spread?record=${partition}-0`);
+    await follow("Send again");
+    await press("Send");
+    await shows(`Wrote offset 1 of partition ${partition} of spread.`);
+  }
+});
+
+it("asks before it imports records without their topic's schema", async () => {
+  await admin.createTopics([{ name: "typed", partitions: 1 }]);
+  await registry.register("typed-value", { schemaType: "AVRO", schema: '"int"' });
+  await openAs("topics/typed?dialog=import");
+  const buffer = Buffer.from('{"value":"7"}\n');
+  await field("File").setInputFiles({ name: "plain.jsonl", mimeType: "text/plain", buffer });
+  await press("Import");
+  await warns("is not encoded with the subject typed-value");
+  expect(await stored("typed")).toEqual([]);
+  await field("Make this change anyway").check();
+  await press("Import");
+  await shows("Imported 1 record.");
+});
+
+it("lets only one of two tabs write a file that both have checked", async () => {
+  await admin.createTopics([{ name: "twice", partitions: 1 }]);
+  const context = await browser.newContext({ ignoreHTTPSErrors: true });
+  onTestFinished(() => context.close());
+  const own = page;
+  page = await context.newPage();
+  await openAs("topics/twice?dialog=import");
+  await field("File").waitFor();
+  const tabs = [page, await context.newPage()];
+  await tabs[1].goto(page.url());
+  const checked = tabs.map(() => Promise.withResolvers<void>());
+  const buffer = Buffer.from('{"value":"a"}\n{"value":"b"}\n');
+  for (const [at, tab] of tabs.entries()) {
+    await tab.route(/import\/check/, async (route) => {
+      checked[at].resolve();
+      await Promise.all(checked.map(({ promise }) => promise));
+      await route.continue();
+    });
+    await tab.getByLabel("File").setInputFiles({ name: "f", mimeType: "text/plain", buffer });
+    await tab.getByRole("button", { name: "Import", exact: true }).click();
+  }
+  const results = await Promise.all(
+    tabs.map((tab) => tab.getByText(/Imported 2|Another import/).textContent()),
+  );
+  expect(results.filter((text) => text?.startsWith("Imported"))).toHaveLength(1);
+  expect(await stored("twice")).toHaveLength(2);
+  page = own;
 });

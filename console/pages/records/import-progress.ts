@@ -10,6 +10,8 @@ export interface Progress extends ImportOptions {
   readonly unanswered?: { readonly cursor: string; readonly end: number } | undefined;
   /** When that request was first sent. */
   readonly sentMs?: number;
+  /** The attempt that may write. */
+  readonly owner?: number;
   /** Of all these lines. */
   readonly hash: number;
 }

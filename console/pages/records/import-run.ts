@@ -13,12 +13,21 @@ export interface ImportRun extends ImportOptions {
   readonly lines: readonly string[];
   /** The earlier attempt that this one continues. */
   readonly earlier: Progress | undefined;
+  /** The topic's progress as the dialog showed it, also if this is a new import. */
+  readonly shown: Progress | undefined;
+  /** The user has agreed to write records without their topic's schema. */
+  readonly isConfirmed: boolean;
   readonly closed: AbortSignal;
   readonly onStatus: (text: string) => void;
 }
 
 const TIMEOUT_MS = 45_000;
 const THROTTLED_MS = 1000;
+/** Longer than a browser takes to show one tab's storage to the others. */
+const CLAIM_MS = 250;
+const TAKEN_OVER = "Another import into this topic has run meanwhile.";
+
+const sleep = (ms: number): Promise<void> => new Promise((wake) => setTimeout(wake, ms));
 
 export async function runImport(run: ImportRun): Promise<Result> {
   const { closed, earlier, fileName, input, keepPartitions, lines } = run;
@@ -45,13 +54,21 @@ export async function runImport(run: ImportRun): Promise<Result> {
       const part = await post(run, from, end);
       [from, total, cursor] = [end, total + part.records, part.cursor];
     } catch (error) {
+      if ((error as RequestError).code === "CONFIRMATION_REQUIRED") throw error;
       const what = earlier === undefined ? "Nothing" : "Nothing more";
       return refused(`${what} was imported. ${reasonOf(error)}`);
     }
     if (closed.aborted) return refused("The import was stopped before it wrote a record.");
   }
   if (total === 0) return nothingToDo(`${fileName} has no records.`);
-  return await write(run, start, cursor, total);
+  // An import marks the progress as its own, and stops when it finds another's mark.
+  if (JSON.stringify(progressOf(run.topic.id)) !== JSON.stringify(run.shown)) {
+    return refused(`${TAKEN_OVER} Nothing was written now.`);
+  }
+  const claimed = { ...start, owner: Math.random() };
+  setProgress(run.topic.id, claimed);
+  await sleep(CLAIM_MS);
+  return await write(run, claimed, cursor, total);
 }
 
 async function write(
@@ -62,7 +79,13 @@ async function write(
 ): Promise<Result> {
   const { closed, lines, topic } = run;
   let [progress, nextCursor] = [start, firstCursor];
+  const isOwner = (): boolean => progressOf(topic.id)?.owner === start.owner;
+  const store = (): void => {
+    const isOpen = hasWritten(progress) && progress.linesCount < lines.length;
+    if (isOwner()) setProgress(topic.id, isOpen ? progress : undefined);
+  };
   const stopped = (reason: string): Result => {
+    store();
     if (!hasWritten(progress)) return refused(`Nothing was imported. ${reason}`);
     const written = `${number(progress.recordsCount)} of ${count(total, "record")}`;
     const more = progress.unanswered ? ", and some more may be written" : "";
@@ -71,6 +94,10 @@ async function write(
     );
   };
   while (progress.linesCount < lines.length) {
+    if (!isOwner()) {
+      const message = `${TAKEN_OVER} This one has stopped after ${count(progress.recordsCount, "record")}.`;
+      return progress === start ? refused(message) : partlyDone(message);
+    }
     if (closed.aborted) return stopped("Its dialog was closed.");
     run.onStatus(`${number(progress.recordsCount)} of ${count(total, "record")} written`);
     const from = progress.linesCount;
@@ -95,15 +122,10 @@ async function write(
       // Only a status of 400 to 499 promises that this request wrote nothing.
       if (!(failure.status >= 400 && failure.status < 500)) progress = sending;
     }
-    const isOpen = hasWritten(progress) && progress.linesCount < lines.length;
-    // A dialog that was opened meanwhile may have continued further.
-    if (progressOf(topic.id)?.unanswered?.cursor === cursor) {
-      setProgress(topic.id, isOpen ? progress : undefined);
-    }
-    if (failure?.status === 429) await new Promise((wake) => setTimeout(wake, THROTTLED_MS));
+    if (failure?.status === 429) await sleep(THROTTLED_MS);
     else if (failure !== undefined) return stopped(reasonOf(failure));
   }
-  if (progressOf(topic.id)?.hash === progress.hash) setProgress(topic.id, undefined);
+  store();
   return done(`Imported ${count(progress.recordsCount, "record")}.`);
 }
 
@@ -119,7 +141,8 @@ async function post(
 ): Promise<ImportPart> {
   const { keepPartitions, lines, topic } = run;
   const target = path`/topics/${topic.name}/import` + (cursor === undefined ? "/check" : "");
-  const query = queryString({ keepPartitions, firstLine: from + 1, cursor });
+  const careful = cursor === undefined && !run.isConfirmed;
+  const query = queryString({ keepPartitions, firstLine: from + 1, cursor, careful });
   const response = await request(target + query, {
     method: "POST",
     headers: { "content-type": "application/x-ndjson" },

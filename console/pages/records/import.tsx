@@ -1,6 +1,6 @@
 /** Import from a file. Closing the dialog stops it, and the next import continues it. */
 import type { VNode } from "preact";
-import { useId, useState } from "preact/hooks";
+import { useId, useRef, useState } from "preact/hooks";
 import { ottla } from "../../lib/cluster.ts";
 import type { Topic } from "../../lib/contract.ts";
 import { count, number, printable, size } from "../../lib/format.ts";
@@ -31,7 +31,11 @@ export function Import({ topic, onWritten }: { topic: Topic; onWritten: () => vo
   const continues = stopped !== undefined && !startsAnew;
   const { input, keepPartitions } = continues ? stopped : chosen;
   const json = input === "json";
-  async function run(): Promise<Result> {
+  const asked = useRef<File>(undefined);
+  async function run(confirm: boolean): Promise<Result> {
+    // A confirmation covers only the file that the broker has asked about.
+    const isConfirmed = confirm && asked.current === file;
+    asked.current = file;
     const { name: fileName, size: sizeBytes } = file as File;
     if (sizeBytes > MAX_FILE_BYTES) {
       return refused(
@@ -40,11 +44,6 @@ export function Import({ topic, onWritten }: { topic: Topic; onWritten: () => vo
     }
     const before = JSON.stringify(progressOf(topic.id));
     try {
-      if (!startsAnew && before !== JSON.stringify(stopped)) {
-        return refused(
-          "Another import into this topic has run meanwhile. Nothing was written now.",
-        );
-      }
       // A browser refuses to read a file that was saved after it was chosen.
       const bytes = await (file as File).arrayBuffer().catch(() => undefined);
       if (bytes === undefined) return refused(`${fileName} cannot be read. Choose it again.`);
@@ -55,6 +54,8 @@ export function Import({ topic, onWritten }: { topic: Topic; onWritten: () => vo
         input,
         keepPartitions: json && keepPartitions,
         earlier: continues ? stopped : undefined,
+        shown: stopped,
+        isConfirmed,
         closed,
         onStatus: setStatus,
       });

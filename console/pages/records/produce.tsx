@@ -94,6 +94,11 @@ export function Produce(props: {
     headers: headers.filter((header) => !isAdded(header) || header.key + header.value !== ""),
   };
 
+  // The original's producer may have hashed its key differently, and a copy must follow it.
+  const hasSameKey = keepsKey || (original !== undefined && key === recordKey(original).decoded);
+  const home = hasSameKey && target === props.topic ? original?.partition : undefined;
+  const chosenPartition = partition === "" ? home : Number(partition);
+
   const isLater = timing.kind !== "now";
   const when = timingOptions(timing);
 
@@ -105,7 +110,7 @@ export function Produce(props: {
     if (joined !== undefined) {
       return refused(`The header's name is "${joined.key}". Put its value into the value field.`);
     }
-    const record = { ...content, partition: partition === "" ? undefined : Number(partition) };
+    const record = { ...content, partition: chosenPartition };
     const route = path`/topics/${target}/records`;
     const query = {
       keySubject: keySubject || null,
@@ -133,7 +138,7 @@ export function Produce(props: {
     props.onWritten?.();
   };
   const flags = {
-    partition: partition || undefined,
+    partition: chosenPartition,
     "key-subject": keySubject || undefined,
     "value-subject": valueSubject || undefined,
     ...((keySubject || valueSubject) && REGISTRY_OPTION),
@@ -223,7 +228,7 @@ export function Produce(props: {
         <TextField
           label="Partition"
           min={0}
-          placeholder="By key"
+          placeholder={home === undefined ? "By key" : `${home}, as the original`}
           value={partition}
           onChange={setPartition}
         />

@@ -1,4 +1,7 @@
+import { cluster, ownListener, securityOf } from "../../lib/cluster.ts";
 import { commandLine, type Options } from "../../lib/command-line.ts";
+import { credentialOptions } from "../../lib/credentials.ts";
+import { session } from "../../lib/session.ts";
 
 const DEFAULT_REGISTRY_URL = "http://127.0.0.1:9292";
 
@@ -12,5 +15,9 @@ export function schemaCommand(
   names: readonly string[] = [],
   options: Options = {},
 ): string {
-  return commandLine(`schema ${verb}`, names, { ...options, ...REGISTRY_OPTION });
+  // The registry is on the console's own listener.
+  const credentials =
+    cluster.value &&
+    credentialOptions({ ...securityOf(cluster.value), grpc: ownListener() }, session.value);
+  return commandLine(`schema ${verb}`, names, { ...options, ...REGISTRY_OPTION, ...credentials });
 }

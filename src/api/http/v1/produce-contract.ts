@@ -117,6 +117,10 @@ export const ImportCheckQuery = z.strictObject({
 });
 export type ImportCheckQuery = z.output<typeof ImportCheckQuery>;
 
+export const CarefulCheckQuery = ImportCheckQuery.extend({
+  careful: flag.default(false).describe("Refuse a record without its topic's schema"),
+});
+
 export const ImportQuery = ImportCheckQuery.extend({
   cursor: z.string().describe("Of the previous response. Use it for one body only"),
 });

@@ -38,7 +38,7 @@ export async function refuseLikelyMistakes(
   ]);
 }
 
-async function schemaDoubts(
+export async function schemaDoubts(
   exchange: Exchange,
   topic: string,
   records: readonly PlainRecord[],

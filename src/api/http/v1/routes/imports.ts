@@ -1,13 +1,21 @@
 /** The routes that import a file in parts: check every part first, and then write each once. */
 
 import { OttlaError } from "../../../../core/model/errors.ts";
+import { refuseDoubts } from "../../../../core/model/write-doubts.ts";
 import { checkImport, nextCursor, writeImport } from "../../../services/gateway/import.ts";
 import { decodeImportCursor, encodeImportCursor } from "../../../services/gateway/import-cursor.ts";
 import { invalid } from "../../errors.ts";
 import { bodyText } from "../../json-body.ts";
 import { requireQuota } from "../../quota.ts";
 import { countsAsInternal } from "../internal.ts";
-import { ImportCheckQuery, ImportPart, ImportQuery, NewRecord } from "../produce-contract.ts";
+import {
+  CarefulCheckQuery,
+  type ImportCheckQuery,
+  ImportPart,
+  ImportQuery,
+  NewRecord,
+} from "../produce-contract.ts";
+import { schemaDoubts } from "../records/careful-write.ts";
 import { collectRecords, NDJSON_TYPE, recordsOfDump } from "../records/record-input.ts";
 import { type Call, type Route, route } from "../route.ts";
 
@@ -18,11 +26,13 @@ export const IMPORT_ROUTES: readonly Route[] = [
     api: "records",
     name: "checkImport",
     summary: "Check lines of a dump without writing them, and get the cursor that starts an import",
-    query: ImportCheckQuery,
+    query: CarefulCheckQuery,
     accepts: { [NDJSON_TYPE]: NewRecord },
     response: ImportPart,
     handle: async (call) => {
       const { records, target } = await checked(call);
+      if (call.query.careful)
+        refuseDoubts(await schemaDoubts(call.exchange, target.topic, records));
       return { records: records.length, cursor: encodeImportCursor(await nextCursor(target)) };
     },
   }),

@@ -5,6 +5,8 @@
 import { OttlaError } from "../../../core/model/errors.ts";
 
 export interface ImportCursor {
+  /** A topic of the same name that was created later has none of the earlier parts. */
+  readonly topicId: string;
   readonly producerId: number;
   /** Each request has an epoch of its own, so that its sequences start at 0 in every partition. */
   readonly epoch: number;
@@ -13,17 +15,18 @@ export interface ImportCursor {
 }
 
 export const LAST_EPOCH = 32_000;
+const FORM = /^[\w-]{1,64}\.\d{1,15}(?:\.\d{1,9}){3}$/;
 
 export function encodeImportCursor(cursor: ImportCursor): string {
-  return [cursor.producerId, cursor.epoch, cursor.partitionsCount, cursor.batchBytes].join(".");
+  const { batchBytes, epoch, partitionsCount, producerId, topicId } = cursor;
+  return [topicId, producerId, epoch, partitionsCount, batchBytes].join(".");
 }
 
 export function decodeImportCursor(text: string): ImportCursor {
-  const [producerId = 0, epoch = 0, partitionsCount = 0, batchBytes = 0] = text
-    .split(".")
-    .map(Number);
-  if (/^\d{1,15}(?:\.\d{1,9}){3}$/.test(text) && epoch <= LAST_EPOCH && partitionsCount > 0) {
-    return { producerId, epoch, partitionsCount, batchBytes };
+  const [topicId = "", ...numbers] = text.split(".");
+  const [producerId = 0, epoch = 0, partitionsCount = 0, batchBytes = 0] = numbers.map(Number);
+  if (FORM.test(text) && epoch <= LAST_EPOCH && partitionsCount > 0) {
+    return { topicId, producerId, epoch, partitionsCount, batchBytes };
   }
   throw badCursor(`is ${JSON.stringify(text.slice(0, 100))}`);
 }

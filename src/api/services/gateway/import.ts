@@ -61,9 +61,9 @@ export async function nextCursor(
   { caller, gateway, topic }: ImportTarget,
   last?: ImportCursor,
 ): Promise<ImportCursor> {
-  const { length: partitionsCount } = (await gateway.topic(caller, topic)).partitions;
+  const { id: topicId, partitions } = await gateway.topic(caller, topic);
   const batchBytes = Math.min(BATCH_BYTES, gateway.topicRules(topic)?.maxMessageBytes ?? 0);
-  const layout = { partitionsCount, batchBytes };
+  const layout = { topicId, partitionsCount: partitions.length, batchBytes };
   if (last !== undefined && last.epoch < LAST_EPOCH) {
     return { producerId: last.producerId, epoch: last.epoch + 1, ...layout };
   }
@@ -90,8 +90,10 @@ export async function writeImport(
   let mayHaveWritten = false;
   try {
     while (unsent.size > 0) {
-      const { partitions } = await gateway.topic(caller, topic);
-      if (cursor.partitionsCount > partitions.length) throw badCursor("is of another topic");
+      const { id, partitions } = await gateway.topic(caller, topic);
+      if (cursor.topicId !== id || cursor.partitionsCount > partitions.length) {
+        throw badCursor(`is of another topic, or of a deleted topic ${topic}`);
+      }
       const byLeader = Map.groupBy(unsent.keys(), (each) => partitions[each]?.leader ?? -1);
       const answers = await Promise.all(
         [...byLeader].map(([leader, led]) => sendFirstBatches(target, leader, led, unsent)),

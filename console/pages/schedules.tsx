@@ -26,8 +26,10 @@ const PAGE_SIZE = 50;
 const LISTED_TOPICS = 100;
 const SUMMARY = "A scheduled record waits in the cluster, and appears in its topic when it is due.";
 
-/** A topic's name has no slash, so the first one ends it. */
-const itemOf = ({ topic, scheduleId }: Schedule): string => `${topic}/${scheduleId}`;
+/** A topic's name has no slash and no @. With the revision, a dialog stays with the row that opened it. */
+const itemOf = ({ revision, scheduleId, topic }: Schedule): string =>
+  `${topic}${revision === null ? "" : `@${revision}`}/${scheduleId}`;
+const ITEM = /^([^/@]+)(?:@([^/]+))?\/(.+)$/s;
 
 /** The reasons that are no fault. */
 const WAITS: Readonly<Record<string, string>> = { throttled: "Throttled", standby: "Standby" };
@@ -113,7 +115,7 @@ const COLUMNS: readonly Column<Schedule>[] = [
 export function SchedulesPage(): VNode {
   const version = cluster.value?.metadataVersion ?? NEEDED_VERSION;
   const [topic, dialog] = [param("topic"), param("dialog")];
-  const [, itemTopic, itemId] = /^([^/]+)\/(.+)$/s.exec(param("item") ?? "") ?? [];
+  const [, itemTopic, revision, itemId] = ITEM.exec(param("item") ?? "") ?? [];
   if (version < NEEDED_VERSION) {
     return (
       <Page title="Schedules" summary={SUMMARY}>
@@ -138,7 +140,7 @@ export function SchedulesPage(): VNode {
       <Command line={ottla("schedule list", topic === undefined ? [] : [topic])} />
       {dialog === "schedule" && <Produce topic={topic ?? ""} scheduled />}
       {dialog === "cancel" && itemTopic && itemId && (
-        <Cancel topic={itemTopic} scheduleId={itemId} />
+        <Cancel topic={itemTopic} scheduleId={itemId} revision={revision} />
       )}
     </Page>
   );
@@ -218,7 +220,7 @@ function List({
             <Table
               label="List of schedules"
               rows={page.schedules}
-              rowKey={itemOf}
+              rowKey={(row) => `${row.topic}/${row.scheduleId}`}
               columns={COLUMNS}
             />
             <div class="card-footer">
@@ -247,11 +249,12 @@ function List({
   );
 }
 
-function Cancel({ topic, scheduleId }: { topic: string; scheduleId: string }): VNode {
+function Cancel(props: { topic: string; scheduleId: string; revision: string | undefined }): VNode {
+  const { revision, scheduleId, topic } = props;
   const name = printable(scheduleId);
   const { isKnown, may } = useRights("topic", topic);
   async function run(): Promise<Result> {
-    const target = path`/topics/${topic}/schedules` + queryString({ scheduleId });
+    const target = path`/topics/${topic}/schedules` + queryString({ scheduleId, revision });
     const { cancelled } = await send<CancelResult>("DELETE", target);
     if (cancelled) return done(`Cancelled ${name}.`);
     return nothingToDo(`${name} is not pending. It was delivered, or cancelled before.`);
@@ -262,12 +265,13 @@ function Cancel({ topic, scheduleId }: { topic: string; scheduleId: string }): V
       action="Cancel the record"
       danger
       disabled={!may("write")}
-      command={ottla("schedule cancel", [topic, scheduleId])}
+      command={ottla("schedule cancel", [topic, scheduleId], { revision })}
       run={run}
     >
       <p>
         <strong>{name}</strong> will not be delivered to <strong>{printable(topic)}</strong>. A
         recurring record ends.
+        {revision === undefined && " This applies to whichever record has the id when you confirm."}
       </p>
       {isKnown && !may("write") && <Notice tone="warn">{needs("write", "topic", topic)}</Notice>}
     </ActionDialog>

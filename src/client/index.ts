@@ -91,6 +91,7 @@ export type {
   ReassignmentState,
 } from "./admin/reassignment-types.ts";
 export type {
+  CancelScheduleOptions,
   ListSchedulesOptions,
   NewSchedule,
   ScheduleListing,

@@ -187,6 +187,10 @@ function registerCancel(schedule: Command): void {
   command(schedule, "cancel", "cancel a scheduled record, or end a recurring one")
     .argument("<topic>")
     .argument("<id>")
+    .option(
+      "--revision <revision>",
+      "refuse if it was replaced since list --output json showed this",
+    )
     .addHelpText(
       "after",
       `
@@ -195,14 +199,20 @@ The exit code is 3 if no record with this id was pending.
 Examples:
   $ ottla schedule cancel reminders cart-42`,
     )
-    .action(async (topic: string, scheduleId: string, options: Options) => {
-      const { cancelled } = await withAdmin(options, (admin) =>
-        admin.cancelSchedule({ topic, scheduleId }),
-      );
-      const what = `${printable(scheduleId)} for ${printable(topic)}`;
-      if (options.output === "json") await writeJson({ topic, scheduleId, cancelled });
-      else if (cancelled) await writeLine(`cancelled ${what}`);
-      else note(`no record ${what} is pending; it may have been delivered`);
-      if (!cancelled) process.exitCode = EXIT.REFUSED;
-    });
+    .action(
+      async (
+        topic: string,
+        scheduleId: string,
+        options: Options & { readonly revision?: string },
+      ) => {
+        const { cancelled } = await withAdmin(options, (admin) =>
+          admin.cancelSchedule({ topic, scheduleId }, { revision: options.revision }),
+        );
+        const what = `${printable(scheduleId)} for ${printable(topic)}`;
+        if (options.output === "json") await writeJson({ topic, scheduleId, cancelled });
+        else if (cancelled) await writeLine(`cancelled ${what}`);
+        else note(`no record ${what} is pending; it may have been delivered`);
+        if (!cancelled) process.exitCode = EXIT.REFUSED;
+      },
+    );
 }

@@ -1044,11 +1044,12 @@ export class Admin implements AsyncDisposable {
    */
   async cancelSchedule(
     schedule: schedules.ScheduleName,
-    options: CallOptions = {},
+    options: schedules.CancelScheduleOptions = {},
   ): Promise<{ readonly cancelled: boolean }> {
     const name = schedules.scheduleName(schedule, "schedule");
-    return await this.#run(parse.callOptions(options), (call) =>
-      schedules.cancelSchedule(this.#cluster, name, call),
+    const { revision, ...checked } = schedules.cancelScheduleOptions(options);
+    return await this.#run(checked, (call) =>
+      schedules.cancelSchedule(this.#cluster, name, revision, call),
     );
   }
 

@@ -1,5 +1,5 @@
 /** Lists and cancels scheduled records, by asking the leaders of `__scheduled`. */
-import { OttlaError } from "../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import {
   mergeStops,
@@ -44,6 +44,13 @@ export interface ScheduleListing extends ScheduleName {
   readonly owner: string | null;
   /** What prevents its delivery, or would if it were due now. */
   readonly stopped: ScheduleStop | null;
+  /** For `cancelSchedule`. Null below metadata.version 14. */
+  readonly revision: string | null;
+}
+
+export interface CancelScheduleOptions extends CallOptions {
+  /** From `listSchedules`. If the record has been replaced since, the call rejects with PREVIEW_OUTDATED. */
+  readonly revision?: string | undefined;
 }
 
 export interface ListSchedulesOptions extends CallOptions {
@@ -77,6 +84,11 @@ export const listSchedulesOptions = options<ListSchedulesOptions>("listSchedules
     if (typeof value === "string" && /^\d{1,15}\.\d{1,9}\.\d{1,15}$/.test(value)) return value;
     throw invalidArgument(field, value, "the cursor of the previous page");
   }),
+});
+
+export const cancelScheduleOptions = options<CancelScheduleOptions>("cancelSchedule()", {
+  ...CALL,
+  revision: optional(string),
 });
 
 export const scheduleName = object<ScheduleName>({
@@ -129,6 +141,7 @@ export async function listSchedules(
       timeZone: each.timeZone || null,
       sizeBytes: each.sizeBytes,
       owner: each.owner || null,
+      revision: each.revision || null,
       stopped:
         each.stopped &&
         ({ reason: each.stopped.reason, message: each.stopped.message } as ScheduleStop),
@@ -142,6 +155,7 @@ export async function listSchedules(
 export async function cancelSchedule(
   cluster: ClusterClient,
   { scheduleId: id, topic }: ScheduleName,
+  revision: string | undefined,
   call: Call,
 ): Promise<{ readonly cancelled: boolean }> {
   // A broker that has not heard of `__scheduled` yet must not make this report that nothing is pending.
@@ -154,7 +168,7 @@ export async function cancelSchedule(
     cluster,
     partitionOfSchedule(id, partitions),
     "CancelSchedule",
-    { topic, id },
+    { topic, id, revision },
     call,
   );
   return { cancelled };
@@ -205,6 +219,12 @@ async function askLeader<Name extends "ListSchedules" | "CancelSchedule">(
       },
     },
     whole,
-  );
+  ).catch((thrown: unknown) => {
+    const { code } = toOttlaError(thrown);
+    if (code !== "LEADER_NOT_AVAILABLE" && code !== "NOT_LEADER_OR_FOLLOWER") throw thrown;
+    const message =
+      "some scheduled records are unavailable, because the broker that keeps them is down or not ready";
+    throw new OttlaError(code, message, { cause: thrown });
+  });
   return result?.response as UnaryCalls[Name]["response"];
 }

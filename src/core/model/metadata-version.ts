@@ -105,6 +105,9 @@ export const ACKS_ONE_METADATA_VERSION = 14;
 /** Logins need authenticated peers, and the certificates of removed brokers can be refused. */
 export const CLOSED_PEERS_METADATA_VERSION = 14;
 
+/** Lists name a scheduled record's revision. An older leader would ignore it in a cancellation. */
+export const SCHEDULE_REVISIONS_METADATA_VERSION = 14;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

@@ -79,6 +79,8 @@ export interface PendingSchedule extends DuePlace {
   /** "" if it was stored without one. */
   readonly owner: string;
   readonly stopped: ScheduleStop | null;
+  /** "" while a broker may not know revisions. */
+  readonly revision: string;
 }
 
 export const STOP_REASONS = [

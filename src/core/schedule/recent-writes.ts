@@ -48,6 +48,12 @@ export class RecentWrites {
     return write === undefined || (write.openCount === 0 && write.endOffset <= indexOffset);
   }
 
+  /** Like `isSeen`, for a caller that has itself begun a write of the key. */
+  areOthersSeen(key: string, indexOffset: Offset): boolean {
+    const write = this.#writes.get(key);
+    return write?.openCount === 1 && write.endOffset <= indexOffset;
+  }
+
   forget(upTo: Offset): void {
     for (const [key, { endOffset, openCount }] of this.#writes) {
       if (openCount > 0 || endOffset > upTo) continue;

@@ -1,6 +1,7 @@
 /** Lists the pending records of one partition of `__scheduled`, with what stops each. */
 
 import { topicByName } from "../../core/metadata/image.ts";
+import { SCHEDULE_REVISIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import {
   compareDue,
   mergeStops,
@@ -13,6 +14,7 @@ import type { PendingRecord } from "../../core/schedule/due-records.ts";
 import { FIRST_PLACE } from "../../core/schedule/index-draft.ts";
 import { denial } from "../../core/schedule/owners.ts";
 import { idOfKey, laneTarget, recordKey } from "../../core/schedule/records.ts";
+import { revisionOf } from "../../core/schedule/revision.ts";
 import { partitionByKey } from "../../core/schedule/routing.ts";
 import type { LaneHost } from "./lane.ts";
 import type { ListSchedules, ScheduleList } from "./schedule-api.ts";
@@ -89,5 +91,9 @@ function describe(
     sizeBytes: content.length,
     owner: owner?.principal ?? "",
     stopped: standby ?? ownStop ?? laneStop ?? null,
+    revision:
+      broker.image().metadataVersion < SCHEDULE_REVISIONS_METADATA_VERSION
+        ? ""
+        : revisionOf(record),
   };
 }

@@ -25,6 +25,8 @@ export interface ScheduleList {
 export interface CancelSchedule {
   readonly topic: string;
   readonly id: string;
+  /** From a list. Another pending record with the id is PREVIEW_OUTDATED. */
+  readonly revision?: string | undefined;
 }
 
 /** Only the leader of the partition of `__scheduled` answers. Other brokers reject with a retriable error. */

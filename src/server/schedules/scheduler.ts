@@ -18,6 +18,7 @@ import {
   pack,
   recordKey,
 } from "../../core/schedule/records.ts";
+import { hasRevision } from "../../core/schedule/revision.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Semaphore } from "../concurrency/semaphore.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
@@ -184,20 +185,41 @@ export class Scheduler implements LaneHost, LeaderListener {
     return await listPending(this, request);
   }
 
-  async cancel({ id, topic }: CancelSchedule): Promise<boolean> {
+  async cancel({ id, revision, topic }: CancelSchedule): Promise<boolean> {
     const key = recordKey(topic, id);
     const { leader, writes } = this;
     // From here on no lane claims the record, and every earlier claim is in the log.
     writes.begin(key);
     try {
-      await this.#current(leader.log.logEndOffset);
+      const { logEndOffset } = leader.log;
+      await this.#current(logEndOffset);
       const entry = (await this.index.get<Entry>(key))?.head;
+      if (revision !== undefined) {
+        const isReplaced = await this.#isReplaced(entry, revision);
+        if (isReplaced || !writes.areOthersSeen(key, logEndOffset)) {
+          const message = `the scheduled record ${id} has been replaced since it was listed, or is being changed; nothing was cancelled`;
+          throw new OttlaError("PREVIEW_OUTDATED", message, { field: "revision" });
+        }
+      }
       // Even without a pending record: a deposed leader must not answer for its successor.
       await this.#current(this.append([[key, null]]));
       return entry?.pending !== undefined;
     } finally {
       writes.end([key], leader.log.logEndOffset);
     }
+  }
+
+  /** A cancellation would also override what an open transaction has written. */
+  async #isReplaced(entry: Entry | undefined, revision: string): Promise<boolean> {
+    if (entry === undefined) return false;
+    const { holds, offset, pending } = entry;
+    if (holds > 0 || pending === undefined) return holds > 0;
+    let isSame = false;
+    await this.index.scan(pending.lane, { dueMs: pending.dueMs, offset }, (record) => {
+      isSame = record.offset === offset && hasRevision(record, revision);
+      return false;
+    });
+    return !isSame;
   }
 
   /** Everything that earlier leaders appended must be in the index before a lane runs. */

@@ -73,13 +73,13 @@ async function list(
 }
 
 async function cancel(
-  { id, topic }: In.CancelScheduleRequest,
+  { id, revision, topic }: In.CancelScheduleRequest,
   { broker }: AdminCall,
 ): Promise<Out.CancelScheduleResponse> {
   const problem = scheduleIdProblem(id, true);
   if (problem !== undefined) throw invalid("id", id, `expected ${problem}`);
   requireLevel(broker);
   return {
-    cancelled: await broker.cancelSchedule({ topic: checkName("topic", topic), id }),
+    cancelled: await broker.cancelSchedule({ topic: checkName("topic", topic), id, revision }),
   };
 }

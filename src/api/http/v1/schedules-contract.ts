@@ -25,6 +25,7 @@ export const Schedule = z.object({
     .object(stop)
     .nullable()
     .describe("What prevents its delivery, or would if it were due now"),
+  revision: z.string().nullable().describe("For cancelling. Null below metadata.version 14"),
 });
 export type Schedule = z.infer<typeof Schedule>;
 
@@ -38,7 +39,14 @@ export const SchedulePage = z.object({
 });
 export type SchedulePage = z.infer<typeof SchedulePage>;
 
-export const CancelQuery = z.strictObject({ scheduleId: z.string().min(1) });
+export const CancelQuery = z.strictObject({
+  scheduleId: z.string().min(1),
+  revision: z
+    .string()
+    .min(1)
+    .optional()
+    .describe("From the list. A record that has been replaced since is PREVIEW_OUTDATED"),
+});
 
 export const CancelResult = z.object({
   cancelled: z.boolean().describe("False if no record with this id was pending"),

@@ -22,7 +22,9 @@ export const SCHEDULE_ROUTES: readonly Route[] = [
     summary: "Cancel a scheduled record, or end a recurring one",
     query: CancelQuery,
     response: CancelResult,
-    handle: ({ exchange, gateway, params: { topic }, query: { scheduleId } }) =>
-      gateway.withAdmin(exchange.caller, (admin) => admin.cancelSchedule({ topic, scheduleId })),
+    handle: ({ exchange, gateway, params: { topic }, query: { revision, scheduleId } }) =>
+      gateway.withAdmin(exchange.caller, (admin) =>
+        admin.cancelSchedule({ topic, scheduleId }, { revision }),
+      ),
   }),
 ];

@@ -1,12 +1,12 @@
 /** The dialogs that change a group. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { idPath, type RequestError, send } from "../../lib/api.ts";
+import { get, idPath, type RequestError, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Group, OffsetReset, ResetPlan } from "../../lib/contract.ts";
 import { count, NONE, number, printable, shownId } from "../../lib/format.ts";
 import { useResource } from "../../lib/resource.ts";
-import { done, type Result } from "../../lib/results.ts";
+import { done, type Result, refused } from "../../lib/results.ts";
 import { href, navigate } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
@@ -175,8 +175,20 @@ function Preview({ plan: { offsets } }: { plan: ResetPlan }): VNode {
 export function DeleteGroup({ group }: { group: Group }): VNode {
   const { groupId } = group;
   const [typed, setTyped] = useState("");
+  // The page goes on refreshing, and must not change what the user is about to confirm.
+  const [shown, setShown] = useState(group);
   async function run(): Promise<Result> {
-    await send("DELETE", idPath("groups", groupId));
+    const target = idPath("groups", groupId);
+    try {
+      await send(
+        "DELETE",
+        `${target}${target.includes("?") ? "&" : "?"}revision=${shown.revision}`,
+      );
+    } catch (thrown) {
+      if ((thrown as RequestError).code !== "PREVIEW_OUTDATED") throw thrown;
+      setShown(await get<Group>(target));
+      return refused("The group has changed, so it was not deleted. Check what it loses now.");
+    }
     return done(`Deleted group ${shownId(groupId)}.`);
   }
   return (
@@ -190,7 +202,7 @@ export function DeleteGroup({ group }: { group: Group }): VNode {
       onDone={() => navigate(href(["groups"]), { replace: true })}
     >
       <HasMembers group={group} />
-      <Notice tone="bad">{printable(group.deletionLoss)} This cannot be undone.</Notice>
+      <Notice tone="bad">{printable(shown.deletionLoss)} This cannot be undone.</Notice>
       <TextField label="Type the group's id to confirm" value={typed} onChange={setTyped} />
     </ActionDialog>
   );

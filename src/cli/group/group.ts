@@ -1,4 +1,5 @@
 /** `ottla group ...`: consumer groups, with the options and columns of Kafka's tools. */
+
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { deletionLoss } from "../../api/services/inspect/group-deletion.ts";
 import { explainGroup } from "../../api/services/inspect/group-explain.ts";
@@ -17,7 +18,9 @@ import type {
   MissingGroups,
   TopicPartition,
 } from "../../client/index.ts";
+import { GROUP_STATES } from "../../core/group/calls.ts";
 import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
+import { EXIT } from "../../main/exit-codes.ts";
 import { collect } from "../arguments.ts";
 import {
   type ClusterOptions,
@@ -45,15 +48,6 @@ import { topicScope } from "./reset-plan.ts";
 
 type Options = ClusterOptions & OutputOptions & GroupOption;
 
-const STATES = [
-  "Empty",
-  "PreparingRebalance",
-  "CompletingRebalance",
-  "Assigning",
-  "Reconciling",
-  "Stable",
-  "Dead",
-] as const;
 const TYPES: readonly GroupType[] = ["classic", "consumer", "share"];
 
 export function registerGroup(program: Command): void {
@@ -78,7 +72,10 @@ interface ListOptions extends Options {
 function registerList(group: Command): void {
   command(group, "list", "list all groups")
     .addOption(
-      new Option("--state <state...>", `list only groups in these states: ${STATES.join(", ")}`)
+      new Option(
+        "--state <state...>",
+        `list only groups in these states: ${GROUP_STATES.join(", ")}`,
+      )
         .argParser(addStates)
         .default([], "any"),
     )
@@ -120,9 +117,9 @@ Examples:
 function addStates(text: string, earlier: readonly GroupState[]): readonly GroupState[] {
   const states = text.split(",").map((word) => {
     const wanted = word.trim().toLowerCase();
-    const state = STATES.find((each) => each.toLowerCase() === wanted);
+    const state = GROUP_STATES.find((each) => each.toLowerCase() === wanted);
     if (state !== undefined) return state;
-    throw new InvalidArgumentError(`"${word}" must be one of ${STATES.join(", ")}.`);
+    throw new InvalidArgumentError(`"${word}" must be one of ${GROUP_STATES.join(", ")}.`);
   });
   return [...earlier, ...states];
 }
@@ -257,6 +254,7 @@ Examples:
 function registerDelete(group: Command): void {
   withGroups(command(group, "delete", "delete groups and their offsets"))
     .option("--all-groups", "delete all groups that have no members")
+    .option("--dry-run", "say what would be lost, and change nothing", false)
     .addHelpText(
       "after",
       `
@@ -264,50 +262,74 @@ Only groups without members are deleted; the others are reported, and the exit c
 pause ends with its group, and its other settings stay.
 
 Examples:
+  $ ottla group delete billing --dry-run
   $ ottla group delete billing
   $ ottla group delete --all-groups`,
     )
-    .action(async (words: readonly string[], options: Options & AllGroupsOption) => {
-      const named = namedGroups(words, options);
-      checkGroups(named, options);
-      if (named.length === 0 && !options.allGroups) {
-        throw new UsageError("specify the groups to delete: their names, or --all-groups");
-      }
-      await withAdmin(options, async (admin) => {
-        const groupIds = named.length > 0 ? named : await allIds(admin, ["Empty"]);
-        const before = await availableFacts(admin, groupIds, {
-          nowMs: Date.now(),
-          timeoutMs: LEADER_MS,
-          // The deletion reports each group's error itself.
-        }).catch(() => []);
-        const losses = new Map(before.map((facts) => [facts.group.groupId, deletionLoss(facts)]));
-        for (const groupId of groupIds) {
-          try {
-            await admin.deleteGroups([groupId]);
-          } catch (thrown) {
-            const { exit, text } = formatError(thrown);
-            note(text);
-            process.exitCode = exit;
-            continue;
-          }
-          if (options.output === "json") await writeJson({ groupId, deleted: true });
-          else await writeLine(`group ${shownGroup(groupId)} deleted`);
-          if (options.output !== "json")
-            note(losses.get(groupId) ?? "Its offsets could not be read first.");
-          // Deleting a group needs no right to read its settings.
-          const settings = await admin.describeGroupConfigs(groupId).catch(() => []);
-          if (
-            settings.some(
-              ({ key, source }) => source === "DYNAMIC_GROUP_CONFIG" && key !== "share.paused",
-            )
-          ) {
-            note(
-              `Its settings remain. To remove them, run: ottla queue delete ${shownGroup(groupId)}`,
-            );
-          }
+    .action(
+      async (
+        words: readonly string[],
+        options: Options & AllGroupsOption & { readonly dryRun: boolean },
+      ) => {
+        const named = namedGroups(words, options);
+        checkGroups(named, options);
+        if (named.length === 0 && !options.allGroups) {
+          throw new UsageError("specify the groups to delete: their names, or --all-groups");
         }
-      });
-    });
+        await withAdmin(options, async (admin) => {
+          const groupIds = named.length > 0 ? named : await allIds(admin, ["Empty"]);
+          if (options.dryRun) return await printDeletions(admin, groupIds, options);
+          const before = await availableFacts(admin, groupIds, {
+            nowMs: Date.now(),
+            timeoutMs: LEADER_MS,
+            // The deletion reports each group's error itself.
+          }).catch(() => []);
+          const losses = new Map(before.map((facts) => [facts.group.groupId, deletionLoss(facts)]));
+          for (const groupId of groupIds) {
+            try {
+              await admin.deleteGroups([groupId]);
+            } catch (thrown) {
+              const { exit, text } = formatError(thrown);
+              note(text);
+              process.exitCode = exit;
+              continue;
+            }
+            if (options.output === "json") await writeJson({ groupId, deleted: true });
+            else await writeLine(`group ${shownGroup(groupId)} deleted`);
+            if (options.output !== "json")
+              note(losses.get(groupId) ?? "Its offsets could not be read first.");
+            // Deleting a group needs no right to read its settings.
+            const settings = await admin.describeGroupConfigs(groupId).catch(() => []);
+            if (
+              settings.some(
+                ({ key, source }) => source === "DYNAMIC_GROUP_CONFIG" && key !== "share.paused",
+              )
+            ) {
+              note(
+                `Its settings remain. To remove them, run: ottla queue delete ${shownGroup(groupId)}`,
+              );
+            }
+          }
+        });
+      },
+    );
+}
+
+async function printDeletions(
+  admin: Admin,
+  groupIds: readonly string[],
+  { output }: Options,
+): Promise<void> {
+  if (groupIds.length === 0) return;
+  for (const facts of await factsToExplain(admin, groupIds)) {
+    const { groupId, members } = facts.group;
+    const loss = deletionLoss(facts);
+    if (output === "json") await writeJson({ groupId, deleted: false, dryRun: true, loss });
+    else await writeLine(`dry run: deleting group ${shownGroup(groupId)}. ${printable(loss)}`);
+    if (members.length === 0) continue;
+    note(`group ${shownGroup(groupId)} has members, so it would not be deleted`);
+    process.exitCode = EXIT.REFUSED;
+  }
 }
 
 interface DeleteOffsetsOptions extends Options {

@@ -14,6 +14,15 @@ export type { Now, Token };
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable" | "Dead";
 /** Adds the states that only consumer groups (KIP-848) have. */
 export type AnyGroupState = GroupState | "Assigning" | "Reconciling";
+export const GROUP_STATES = [
+  "Empty",
+  "PreparingRebalance",
+  "CompletingRebalance",
+  "Assigning",
+  "Reconciling",
+  "Stable",
+  "Dead",
+] as const satisfies readonly AnyGroupState[];
 export type GroupType = "classic" | "consumer" | "share";
 
 export type GroupError = CoordinatorError;

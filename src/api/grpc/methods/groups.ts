@@ -1,6 +1,7 @@
 /** Administration of consumer groups: the unary methods of the Groups service. */
 
-import type { AnyGroupState, DescribedGroup, GroupError } from "../../../core/group/calls.ts";
+import type { DescribedGroup, GroupError } from "../../../core/group/calls.ts";
+import { GROUP_STATES } from "../../../core/group/calls.ts";
 import { MIRRORED_GROUPS_COUNT } from "../../../core/group/mirrored.ts";
 import { decodeRanges } from "../../../core/group/share/records.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
@@ -34,16 +35,6 @@ export const GROUP_METHODS = methodsOf("Groups", {
   MirrorGroups: mirrorGroups,
 });
 
-const STATES: readonly AnyGroupState[] = [
-  "Empty",
-  "PreparingRebalance",
-  "CompletingRebalance",
-  "Assigning",
-  "Reconciling",
-  "Stable",
-  "Dead",
-];
-
 async function findCoordinator(
   request: In.FindCoordinatorRequest,
   { broker }: AdminCall,
@@ -64,8 +55,9 @@ async function listGroups(
   { broker }: AdminCall,
 ): Promise<Out.ListGroupsResponse> {
   const states = request.states.map((state) => {
-    const known = STATES.find((each) => each.toLowerCase() === state.toLowerCase());
-    if (known === undefined) throw invalid("states", state, `expected one of ${STATES.join(", ")}`);
+    const known = GROUP_STATES.find((each) => each.toLowerCase() === state.toLowerCase());
+    if (known === undefined)
+      throw invalid("states", state, `expected one of ${GROUP_STATES.join(", ")}`);
     return known;
   });
   const { error, groups, lacksCoordinator } = broker.listGroups({ states });

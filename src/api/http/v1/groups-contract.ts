@@ -1,5 +1,7 @@
 /** The requests and responses of `/api/v1` for groups. */
+
 import { z } from "zod";
+import { GROUP_STATES } from "../../../core/group/calls.ts";
 import { OUTCOMES } from "../../../core/model/outcome.ts";
 import {
   flag,
@@ -13,15 +15,7 @@ import {
   topicPartition,
 } from "./contract.ts";
 
-export const GroupState = z.enum([
-  "Empty",
-  "PreparingRebalance",
-  "CompletingRebalance",
-  "Assigning",
-  "Reconciling",
-  "Stable",
-  "Dead",
-]);
+export const GroupState = z.enum(GROUP_STATES);
 export type GroupState = z.infer<typeof GroupState>;
 
 export const GroupType = z.enum(["classic", "consumer", "share"]);
@@ -126,6 +120,7 @@ export const Group = z.object({
     .array(z.object({ kind: z.string(), sentence: z.string() }))
     .describe("Whether the group makes progress, and if not, why"),
   deletionLoss: z.string().describe("What a deletion of the group would lose"),
+  revision: z.string().describe("For the deletion. It changes with the group's offsets"),
   partitions: z.array(GroupPartition),
   ...page,
 });
@@ -185,4 +180,8 @@ export type ResetPlan = z.infer<typeof ResetPlan>;
 
 export const DeleteGroupQuery = IdQuery.extend({
   deleteConfigs: flag.optional().describe("Also remove the group's settings. A pause always ends"),
+  revision: z
+    .string()
+    .optional()
+    .describe("From the group's description. Another one is PREVIEW_OUTDATED"),
 });

@@ -1,8 +1,31 @@
 /** Says what is lost with a group. */
+import { utf8 } from "../../../core/base/bytes.ts";
+import { murmur2 } from "../../../core/base/murmur2.ts";
 import { count } from "../../../core/base/text.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import type { GroupFacts } from "./group-facts.ts";
 import { totalLag } from "./group-progress.ts";
 import { list } from "./group-wording.ts";
+
+/** A checksum of what a deletion loses. New records do not change it, so that a busy topic is no obstacle. */
+export function groupRevision({
+  group,
+  hasHiddenTopics,
+  isPaused,
+  partitions,
+}: GroupFacts): string {
+  const offsets = partitions
+    .filter(({ currentOffset }) => currentOffset !== null)
+    .map(({ currentOffset, partition, topic }) => `${topic}:${partition}=${currentOffset}`);
+  const state = [group.groupId, group.type, !!hasHiddenTopics, !!isPaused, offsets.sort()];
+  return (murmur2(utf8(JSON.stringify(state))) >>> 0).toString(16);
+}
+
+export function requireRevision(facts: GroupFacts, shown: string): void {
+  if (groupRevision(facts) === shown) return;
+  const message = `the group has changed since it was shown, so it was not deleted. ${deletionLoss(facts)}`;
+  throw new OttlaError("PREVIEW_OUTDATED", message, { field: "revision" });
+}
 
 /** Sentences that hold both before and after the deletion. */
 export function deletionLoss(facts: GroupFacts): string {

@@ -6,7 +6,11 @@ import { OttlaError } from "../../../../core/model/errors.ts";
 import { isApplication } from "../../../../streams/runtime/admin/application-list.ts";
 import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
 import { readRanges } from "../../../services/gateway/read/ranges.ts";
-import { deletionLoss } from "../../../services/inspect/group-deletion.ts";
+import {
+  deletionLoss,
+  groupRevision,
+  requireRevision,
+} from "../../../services/inspect/group-deletion.ts";
 import { explainGroup } from "../../../services/inspect/group-explain.ts";
 import {
   availableFacts,
@@ -78,15 +82,9 @@ export const GROUP_ROUTES: readonly Route[] = [
     response: Group,
     handle: async (call) => {
       const { exchange, gateway, params, query } = call;
-      const id = query.id ?? params.group;
-      const readsSettings = exchange.broker.allows("describe-configs", "group", id);
-      const described = await gateway.withAdmin(exchange.caller, (admin) =>
-        factsToExplain(admin, [id], {
-          readsSettings,
-          nowMs: exchange.context.ports.clock.wallMs(),
-        }),
+      const facts = await gateway.withAdmin(exchange.caller, (admin) =>
+        factsOf(exchange, admin, query.id ?? params.group),
       );
-      const facts = described[0] as GroupFacts;
       const [shown, page] = pageOf(facts.partitions, query);
       const oldest = await oldestUnread(call, shown, facts.group.type === "share");
       const nowMs = exchange.context.ports.clock.wallMs();
@@ -128,6 +126,7 @@ export const GROUP_ROUTES: readonly Route[] = [
         progress,
         lagMs: isTimed ? Math.max(...times) : null,
         deletionLoss: deletionLoss(facts),
+        revision: groupRevision(facts),
         findings,
         streamsApplication: isApplication({ group: facts.group, offsets: facts.commits ?? [] }),
         partitions,
@@ -143,9 +142,11 @@ export const GROUP_ROUTES: readonly Route[] = [
     summary: "Delete a group that has no members, and its offsets",
     query: DeleteGroupQuery,
     handle: ({ exchange, gateway, params, query }) =>
-      gateway.withAdmin(exchange.caller, (admin) =>
-        admin.deleteGroups([query.id ?? params.group], { deleteConfigs: query.deleteConfigs }),
-      ),
+      gateway.withAdmin(exchange.caller, async (admin) => {
+        const { deleteConfigs, id = params.group, revision } = query;
+        if (revision !== undefined) requireRevision(await factsOf(exchange, admin, id), revision);
+        await admin.deleteGroups([id], { deleteConfigs });
+      }),
   }),
   route({
     method: "POST",
@@ -173,6 +174,16 @@ export const GROUP_ROUTES: readonly Route[] = [
     },
   }),
 ];
+
+async function factsOf(
+  { broker, context }: Call["exchange"],
+  admin: Admin,
+  id: string,
+): Promise<GroupFacts> {
+  const readsSettings = broker.allows("describe-configs", "group", id);
+  const nowMs = context.ports.clock.wallMs();
+  return (await factsToExplain(admin, [id], { readsSettings, nowMs }))[0] as GroupFacts;
+}
 
 /** With `topic`, it leaves out the groups that do not read it, and counts only the lag in it. */
 async function summaries(

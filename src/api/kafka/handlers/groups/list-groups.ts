@@ -1,26 +1,18 @@
 /** ListGroups: the groups that this broker coordinates. */
 
-import type { AnyGroupState, GroupType } from "../../../../core/group/calls.ts";
+import type { GroupType } from "../../../../core/group/calls.ts";
+import { GROUP_STATES } from "../../../../core/group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 
 const TYPES: readonly GroupType[] = ["classic", "consumer", "share"];
-const STATES: readonly AnyGroupState[] = [
-  "Empty",
-  "PreparingRebalance",
-  "CompletingRebalance",
-  "Assigning",
-  "Reconciling",
-  "Stable",
-  "Dead",
-];
 
 export function listGroups(
   { statesFilter, typesFilter }: Requests["ListGroups"],
   { broker }: RequestContext,
 ): ResponseInputs["ListGroups"] {
-  const states = named(STATES, statesFilter);
+  const states = named(GROUP_STATES, statesFilter);
   const types = named(TYPES, typesFilter);
   const { error, groups } = broker.listGroups({ states });
   // A filter that names only what streams groups have matches nothing.

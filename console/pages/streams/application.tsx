@@ -1,5 +1,6 @@
 /** One streams application: its tasks, what they wait for, and its instances. */
 import type { VNode } from "preact";
+import { totalLag } from "../../../src/streams/runtime/admin/total-lag.ts";
 import { isNotFound } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Application } from "../../lib/contract.ts";
@@ -131,11 +132,6 @@ export function ApplicationView({ id }: { id: string }): VNode {
 function Details({ application }: { application: Application }): VNode {
   const { applicationId, instances, kept, problems, tasks } = application;
   const inputs = tasks?.flatMap((task) => task.inputs.map((input) => ({ ...input, task })));
-  const lags = inputs?.map(({ lag }) => lag) ?? [];
-  const lag =
-    lags.length === 0 || lags.includes(null)
-      ? null
-      : lags.reduce<number>((sum, each) => sum + (each ?? 0), 0);
   const tabs = { tasks: "Tasks", instances: "Instances", kept: "Kept records" };
   const tab = Object.entries(tabs).find(([name]) => name === param("tab"))?.[1] ?? tabs.tasks;
   return (
@@ -152,7 +148,7 @@ function Details({ application }: { application: Application }): VNode {
           {
             label: "Lag",
             hint: "Offsets from each input's first unprocessed record on",
-            value: number(lag),
+            value: number(totalLag(application)),
           },
           {
             label: "Kept records",

@@ -6,6 +6,7 @@ import type {
   KeptSummary,
   TaskDescription,
 } from "../../streams/index.ts";
+import { totalLag } from "../../streams/runtime/admin/total-lag.ts";
 import { keyAndValueCells } from "../group/dead-letters.ts";
 import { type Cell, formatTable, note, printable, writeLine } from "../output.ts";
 
@@ -24,11 +25,7 @@ export async function printList(applications: readonly ApplicationListing[]): Pr
 
 export async function printApplication(described: ApplicationDescription): Promise<void> {
   const { applicationId, instances, kept, problems, state, tasks } = described;
-  const lags = tasks?.flatMap(({ inputs }) => inputs.map(({ lag }) => lag)) ?? [];
-  const lag =
-    lags.length === 0 || lags.includes(null)
-      ? UNKNOWN
-      : lags.reduce<number>((sum, each) => sum + (each ?? 0), 0);
+  const lag = totalLag(described) ?? UNKNOWN;
   const keptCount = kept === null ? UNKNOWN : `${kept.complete ? "" : "at least "}${kept.count}`;
   const parts = [
     formatTable(

@@ -68,6 +68,7 @@ export const Application = z.object({
   state: z.enum([...taskStates, "rebalancing"]),
   instances: z.array(Instance).nullable().describe("Null if unknown"),
   tasks: z.array(Task).nullable().describe("Null if unknown"),
+  hasHiddenInputs: z.boolean().describe("Whether tasks lacks inputs that you may not describe"),
   kept: KeptSummary.nullable().describe("Null if unknown"),
   problems: z.array(z.string()).describe("What could not be read, and what needs attention"),
 });

@@ -33,7 +33,7 @@ import {
   taskPlaces,
 } from "./task-descriptions.ts";
 
-type Work = Pick<ApplicationDescription, "state" | "instances" | "tasks">;
+type Work = Pick<ApplicationDescription, "state" | "instances" | "tasks" | "hasHiddenInputs">;
 
 /** A task without an owner, beside running instances, needs most attention. */
 const BY_URGENCY = ["stopped", "behind", "restoring", "waiting", "unknown", "running"] as const;
@@ -77,16 +77,18 @@ class Look {
   async work(topics: ReadonlyMap<string, TopicDescription>): Promise<Work> {
     let found: ApplicationGroup;
     let reports: GroupFacts["reports"] = new Map();
+    let hasHiddenInputs = false;
     try {
       found = await readGroup(this.#operator, this.#id);
       if (found.group?.members.length) reports = await readReports(this.#operator, this.#id);
+      else if (found.group !== undefined) hasHiddenInputs = await this.#hasHiddenOffsets();
     } catch (thrown) {
       const { message, retriable } = toOttlaError(thrown);
       if (!retriable) throw thrown;
       this.problems.push(
         `The instances and tasks are unknown, because the group's coordinator is unavailable: ${message}.`,
       );
-      return { state: "unknown", instances: null, tasks: null };
+      return { state: "unknown", instances: null, tasks: null, hasHiddenInputs };
     }
     if (!isApplication(found) && !hasOwnTopic(this.#id, topics)) throw noApplication(this.#id);
     const members = found.group?.members ?? [];
@@ -127,13 +129,18 @@ class Look {
       this.problems.push(
         "The inputs are unknown: the group has no offsets in topics that you may describe.",
       );
-    if (members.length === 0) return { state: "stopped", instances, tasks };
+    else if (hasHiddenInputs)
+      this.problems.push(
+        "The total lag is unknown: the application also reads topics that you may not describe.",
+      );
+    if (members.length === 0) return { state: "stopped", instances, tasks, hasHiddenInputs };
     const worst =
       BY_URGENCY.find((state) => tasks.some((task) => task.state === state)) ?? "unknown";
     return {
       state: isRebalancing ? "rebalancing" : worst === "stopped" ? "behind" : worst,
       instances,
       tasks,
+      hasHiddenInputs,
     };
   }
 
@@ -149,6 +156,12 @@ class Look {
     });
     if (summary?.hasExpired) this.problems.push(EXPIRED);
     return summary;
+  }
+
+  /** Running instances report their inputs. Without them, only the offsets name any. */
+  async #hasHiddenOffsets(): Promise<boolean> {
+    const { admin } = this.#operator;
+    return (await admin.describeGroupPositions(this.#id, patient(this.#operator))).hasHiddenTopics;
   }
 
   #retentionMs(name: string): Promise<number | null> {

@@ -77,6 +77,8 @@ export interface ApplicationDescription {
   readonly instances: readonly InstanceDescription[] | null;
   readonly tasks: readonly TaskDescription[] | null;
   readonly kept: KeptSummary | null;
+  /** Whether `tasks` leaves out inputs of a stopped application, because the caller may not describe them. */
+  readonly hasHiddenInputs: boolean;
   /** What could not be read and what needs attention, in sentences for an operator. */
   readonly problems: readonly string[];
 }

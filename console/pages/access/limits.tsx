@@ -1,6 +1,7 @@
 /** The limits of topics by prefix, and the topics that break them. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { durationMs, withUnit } from "../../../src/core/base/quantities.ts";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { duration, NONE, number } from "../../lib/format.ts";
@@ -21,7 +22,6 @@ import {
   List,
 } from "./list.tsx";
 
-const HOUR_MS = 3_600_000;
 /** Stands for the empty prefix in a URL. No topic name contains it. */
 const ALL = "*";
 
@@ -144,27 +144,27 @@ function LimitDialog({ item }: { item: string }): VNode | null {
 }
 
 function SetLimit({ old }: { old?: Limit }): VNode {
-  const oldHours =
-    old?.maxRetentionMs === undefined ? "" : `${Math.ceil(old.maxRetentionMs / HOUR_MS)}`;
+  const oldRetention = withUnit("maxRetentionMs", old?.maxRetentionMs ?? "").replace(/\d$/, "$&ms");
   const [typed, setTyped] = useState(old ? itemOf(old) : "");
   const [partitions, setPartitions] = useState(`${old?.maxPartitions ?? ""}`);
   const [replicas, setReplicas] = useState(`${old?.minReplicationFactor ?? ""}`);
-  const [hours, setHours] = useState(oldHours);
+  const [retention, setRetention] = useState(oldRetention);
   const [protects, setProtects] = useState(old?.deletionProtection ?? false);
   const prefix = typed.trim() === ALL ? "" : typed.trim();
-  /** Only changed fields are sent, so a retention that is no whole number of hours stays exact. */
+  const isRetentionBad = retention.trim() !== "" && !durationMs(retention.trim());
+  /** Only changed fields are sent. */
   const changed = (
     text: string,
     before: number | string = "",
-    unit = 1,
+    read: (text: string) => number | undefined = Number,
   ): number | null | undefined => {
     if (text === `${before}`) return undefined;
-    return text === "" ? null : Number(text) * unit;
+    return text === "" ? null : read(text);
   };
   const rules = {
     maxPartitions: changed(partitions, old?.maxPartitions),
     minReplicationFactor: changed(replicas, old?.minReplicationFactor),
-    maxRetentionMs: changed(hours, oldHours, HOUR_MS),
+    maxRetentionMs: changed(retention.trim(), oldRetention, durationMs),
     deletionProtection: protects === (old?.deletionProtection ?? false) ? undefined : protects,
   };
   async function run(): Promise<Result> {
@@ -177,11 +177,15 @@ function SetLimit({ old }: { old?: Limit }): VNode {
     <ActionDialog
       title={old ? `Edit the limit for ${titleOf(prefix)}` : "Set a limit"}
       action="Set limit"
-      disabled={typed.trim() === "" || Object.values(rules).every((rule) => rule === undefined)}
+      disabled={
+        typed.trim() === "" ||
+        isRetentionBad ||
+        Object.values(rules).every((rule) => rule === undefined)
+      }
       command={ottla("limit set", [typed.trim() === "" ? "PREFIX" : prefix], {
         "max-partitions": rules.maxPartitions !== undefined && (partitions || "none"),
         "min-replication-factor": rules.minReplicationFactor !== undefined && (replicas || "none"),
-        "max-retention": rules.maxRetentionMs !== undefined && (hours ? `${hours}h` : "none"),
+        "max-retention": rules.maxRetentionMs !== undefined && (retention.trim() || "none"),
         "deletion-protection": rules.deletionProtection,
         "no-deletion-protection": rules.deletionProtection === false,
       })}
@@ -206,7 +210,13 @@ function SetLimit({ old }: { old?: Limit }): VNode {
           value={replicas}
           onChange={setReplicas}
         />
-        <TextField label="Max. retention in hours" min={1} value={hours} onChange={setHours} />
+        <TextField
+          label="Max. retention"
+          placeholder="7d"
+          hint={isRetentionBad && "Give a duration with its unit, such as 7d or 1h30m."}
+          value={retention}
+          onChange={setRetention}
+        />
       </div>
       <Checkbox
         label="Protect these topics from deletion"

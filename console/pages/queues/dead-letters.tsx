@@ -3,7 +3,10 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { changeResult } from "../../../src/client/queue/admin/results.ts";
-import { isDefaultLetterTopic } from "../../../src/core/model/dead-letters.ts";
+import {
+  DEFAULT_TOPIC_PARTITION,
+  isDefaultLetterTopic,
+} from "../../../src/core/model/dead-letters.ts";
 import { causeIn } from "../../../src/core/share-partition/reasons.ts";
 import { idPath, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
@@ -33,9 +36,6 @@ type Letter = DeadLetterPage["letters"][number];
 
 /** As the command's `--letter` takes it. */
 const nameOf = ({ partition, offset }: Letter): string => `${partition}:${offset}`;
-
-/** Beside a named topic, the letters of the default topic have this partition number. */
-const DEFAULT_TOPIC_PARTITION = 10_000;
 
 /** It is fixed when the dialog opens, so that the action applies to the letters that the dialog counts. */
 interface Choice {

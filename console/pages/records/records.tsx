@@ -32,6 +32,11 @@ interface ViewProps {
   readonly reload: () => void;
 }
 
+const LISTED_COUNT = 10;
+const listed = (partitions: readonly number[]): string =>
+  partitions.slice(0, LISTED_COUNT).join(", ") +
+  (partitions.length > LISTED_COUNT ? " and more" : "");
+
 export function Records({ topic }: { topic: Topic }): VNode {
   const selection = currentSelection(topic.partitions);
   const [version, setVersion] = useState(0);
@@ -84,7 +89,7 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
       {unavailable.length > 0 && (
         <Notice tone="warn">
           Records of {count(unavailable.length, "partition")} without a leader are missing:{" "}
-          {unavailable.slice(0, 10).join(", ")}.
+          {listed(unavailable)}.
         </Notice>
       )}
       <Omissions of={list} />
@@ -176,7 +181,15 @@ function LiveView({ topic, selection, reload }: ViewProps): VNode {
   const [held, setHeld] = useState(false);
   const paused = held || param("record") !== undefined;
   const tail = useTail(topic.name, selection, paused);
-  const { records, received, perSecond, connected, setback, error } = tail;
+  const {
+    records,
+    received,
+    perSecond,
+    connected,
+    setback,
+    error,
+    unavailablePartitions: unavailable,
+  } = tail;
   if (error) return <ReadFailure error={error} retry={reload} />;
   return (
     <>
@@ -193,9 +206,9 @@ function LiveView({ topic, selection, reload }: ViewProps): VNode {
           </Badge>
         ) : paused ? (
           <Badge dot>Paused</Badge>
-        ) : tail.heldBack.length > 0 ? (
+        ) : unavailable.length > 0 || tail.heldBack.length > 0 ? (
           <Badge tone="warn" dot>
-            Held back
+            {unavailable.length > 0 ? "Incomplete" : "Held back"}
           </Badge>
         ) : (
           <Badge tone="good">
@@ -210,6 +223,12 @@ function LiveView({ topic, selection, reload }: ViewProps): VNode {
         </span>
       </div>
       {setback && <Notice tone="warn">The tail is waiting: {printable(setback.message)}</Notice>}
+      {connected && unavailable.length > 0 && (
+        <Notice tone="warn">
+          Waiting for {count(unavailable.length, "partition")} without a leader:{" "}
+          {listed(unavailable)}.
+        </Notice>
+      )}
       <Omissions of={tail} />
       {records.length > 0 ? (
         <RecordTable records={records} />

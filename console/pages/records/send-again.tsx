@@ -1,14 +1,18 @@
 /** Sends a stored record again. A dead letter goes back to where it came from, not to its own topic. */
 import type { VNode } from "preact";
+import { changeResult } from "../../../src/client/queue/admin/results.ts";
 import { utf8 } from "../../../src/core/base/bytes.ts";
-import { defaultLetterTopic } from "../../../src/core/model/dead-letters.ts";
+import {
+  DEFAULT_TOPIC_PARTITION,
+  defaultLetterTopic,
+} from "../../../src/core/model/dead-letters.ts";
 import { letterKindIn } from "../../../src/core/queue/letter-headers.ts";
 import { get, idPath, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Queue, Redriven, RedriveRequest, TopicRecord } from "../../lib/contract.ts";
 import { printable, shownId } from "../../lib/format.ts";
 import { useResource } from "../../lib/resource.ts";
-import { done, nothingToDo, type Result, refused } from "../../lib/results.ts";
+import { type Result, refused } from "../../lib/results.ts";
 import { setParams } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Loaded } from "../../ui/states.tsx";
@@ -23,8 +27,6 @@ interface Props {
 
 const QUEUE_PREFIX = "__dlq.errors.";
 const CONSUMER_PREFIX = "ottla.dlq.";
-/** Beside a named topic, the letters of the default topic are numbered from this partition. */
-const DEFAULT_TOPIC_PARTITION = 10_000;
 
 const headerOf = ({ headers }: TopicRecord, name: string): string =>
   headers.findLast(({ key }) => key === name)?.value ?? "";
@@ -64,10 +66,8 @@ function SendBack({ record, topic }: Props): VNode {
     if (letter === undefined) return refused("The queue does not know this letter.");
     const request: RedriveRequest = { letters: [letter] };
     const target = idPath("queues", groupId, "/redrive");
-    const { sent, skipped } = await send<Redriven>("POST", target, request);
-    if (sent > 0) return done(`Sent the job back to queue ${groupId}.`);
-    if (skipped > 0) return nothingToDo("Nothing was sent, because the job no longer exists.");
-    return nothingToDo("The letter was sent back or discarded before.");
+    const change = await send<Redriven>("POST", target, request);
+    return changeResult("redrive", "dead letter", change.sent, change);
   }
   const name = letter && `${letter.partition}:${letter.offset}`;
   return (

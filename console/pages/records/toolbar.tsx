@@ -146,7 +146,7 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
           onChange={(chosen) => show({ partition: chosen || null })}
         />
       )}
-      <div class="search">
+      <div class="search" style={{ flexBasis: "8rem" }}>
         <Icon name="search" />
         <input
           class="input mono"
@@ -169,7 +169,7 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
           onChange={(chosen) => show({ keyEncoding: chosen !== "text" && chosen })}
         />
       )}
-      <div class="search filter" style={{ flexBasis: "18rem" }}>
+      <div class="search filter" style={{ flexBasis: "15rem" }}>
         <Icon name="filter" />
         <input
           class="input mono"
@@ -183,23 +183,25 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
           onInput={(event) => setFilter(event.currentTarget.value)}
         />
       </div>
-      <Button submit iconOnly icon="refresh" label="Apply and refresh" />
-      <Button
-        icon="cluster"
-        label="Live tail"
-        pressed={live}
-        onClick={() => show({ live: !live, from: null, at: null, until: null })}
-      />
-      <Button iconOnly icon="download" label="Export" href={hrefWith({ dialog: "export" })} />
-      {takesWrites(topic) && (
+      <div class="row">
+        <Button submit iconOnly icon="refresh" label="Apply and refresh" />
         <Button
-          iconOnly
-          icon="upload"
-          label="Import"
-          unavailable={may("write") ? undefined : needs("write", "topic", topic.name)}
-          href={hrefWith({ dialog: "import" })}
+          icon="cluster"
+          label="Live tail"
+          pressed={live}
+          onClick={() => show({ live: !live, from: null, at: null, until: null })}
         />
-      )}
+        <Button iconOnly icon="download" label="Export" href={hrefWith({ dialog: "export" })} />
+        {takesWrites(topic) && (
+          <Button
+            iconOnly
+            icon="upload"
+            label="Import"
+            unavailable={may("write") ? undefined : needs("write", "topic", topic.name)}
+            href={hrefWith({ dialog: "import" })}
+          />
+        )}
+      </div>
     </form>
   );
 }

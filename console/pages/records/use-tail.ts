@@ -25,6 +25,8 @@ export interface Tail extends Omitted {
   readonly scanned: number;
   readonly perSecond: number;
   readonly connected: boolean;
+  /** They have no leader, and the tail waits for them. */
+  readonly unavailablePartitions: readonly number[];
   /** The broker's reason for a failure that is being retried. */
   readonly setback: RequestError | undefined;
   /** A failure that ended the tail. Other failures are retried from the last record received. */
@@ -45,6 +47,7 @@ const NOTHING: Tail = {
   scanned: 0,
   perSecond: 0,
   connected: false,
+  unavailablePartitions: [],
   setback: undefined,
   error: undefined,
 };
@@ -137,9 +140,11 @@ async function readUntilClosed(
         heldBack = [],
         records,
         scanned,
+        unavailablePartitions = [],
         unchecked = null,
       } = JSON.parse(data) as TailEvent;
       stream.heldBack = heldBack;
+      stream.unavailablePartitions = unavailablePartitions;
       stream.unchecked = addUnchecked(stream.unchecked, unchecked);
       stream.scanned += scanned;
       // A connection starts with an empty event, also if it then fails at the same record again.

@@ -1,10 +1,10 @@
 /** The dialogs that change a compatibility level and that delete schemas. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { callRegistry } from "../../lib/api.ts";
+import { callRegistry, type RequestError } from "../../lib/api.ts";
 import type { Subject, SubjectVersion } from "../../lib/contract.ts";
 import { count, printable } from "../../lib/format.ts";
-import { done, type Result } from "../../lib/results.ts";
+import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { href, navigate, param } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select } from "../../ui/fields.tsx";
@@ -20,7 +20,16 @@ export function SetCompatibility(props: { subject?: Subject; level: string }): V
   const [level, setLevel] = useState(props.level);
   async function run(): Promise<Result> {
     const target = name === undefined ? "/config" : `/config/${segmentOf(name)}`;
+    // A subject without a level of its own answers 404. Saving the inherited level then pins it.
+    const before = await callRegistry<{ compatibilityLevel?: string }>("GET", target).catch(
+      (thrown: RequestError) => {
+        if (thrown.status !== 404) throw thrown;
+        return undefined;
+      },
+    );
     await callRegistry("PUT", target, { compatibility: level });
+    if (before?.compatibilityLevel === level)
+      return nothingToDo(`The compatibility level was already ${level}.`);
     return done(`Set the compatibility level to ${level}.`);
   }
   return (

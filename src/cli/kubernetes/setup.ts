@@ -1,4 +1,5 @@
 /** Waits for the brokers, applies the chart's values, and rebalances. */
+import { whyNoMoves } from "../../api/services/inspect/plan-wording.ts";
 import type { Admin } from "../../client/index.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Target } from "../../resources/target.ts";
@@ -40,14 +41,18 @@ export async function setUp(
   if (spec.rebalance) await rebalance(admin, spec.rebalance.throttleBytesPerSecond, log);
 }
 
-async function rebalance(admin: Admin, throttleBytesPerSecond: number, log: Log): Promise<void> {
+export async function rebalance(
+  admin: Admin,
+  throttleBytesPerSecond: number,
+  log: Log,
+): Promise<void> {
   const before = await admin.describeReassignment();
   if (before?.kind !== "rebalance" || !isMoving(before)) {
     const plan = await admin.planRebalance();
     if (plan.refusals.length > 0) {
       throw new OttlaError("INVALID_ARGUMENT", `cannot rebalance: ${plan.refusals.join(" ")}`);
     }
-    if (plan.moves.length === 0) return log("the cluster is balanced");
+    if (plan.moves.length === 0) return log([whyNoMoves(plan), ...plan.warnings].join(" "));
     await admin.executeReassignment(plan, { throttleBytesPerSecond });
   }
   const leaveMs = performance.now() + FOLLOW_MS;

@@ -1,5 +1,6 @@
 /** Parsers for the arguments of the admin client's methods. Each throws INVALID_ARGUMENT. */
 
+import { TRANSACTION_STATES } from "../../core/transaction/calls.ts";
 import { checkSignal, invalidArgument, isObject } from "../arguments.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import {
@@ -219,20 +220,7 @@ const producerId = integer(0, Number.MAX_SAFE_INTEGER);
 
 export const listTransactionsOptions = options<ListTransactionsOptions>("listTransactions()", {
   ...CALL,
-  states: optional(
-    arrayOf(
-      oneOf(
-        "Empty",
-        "Ongoing",
-        "PrepareCommit",
-        "PrepareAbort",
-        "CompleteCommit",
-        "CompleteAbort",
-        "PrepareEpochFence",
-        "Dead",
-      ),
-    ),
-  ),
+  states: optional(arrayOf(oneOf(...TRANSACTION_STATES))),
   producerIds: optional(arrayOf(producerId)),
 });
 

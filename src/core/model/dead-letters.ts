@@ -8,6 +8,9 @@ const ESCAPED = /[^a-zA-Z0-9.-]|-(?![a-zA-Z0-9.]|$)/g;
 const ESCAPE = /--([0-9a-f]{1,4})-/g;
 const KEPT_CHARACTERS = 200;
 
+/** Beside a named topic, the letters of the default topic are numbered from this partition. */
+export const DEFAULT_TOPIC_PARTITION = LIMITS.partitionsPerTopicCount;
+
 /** The most letters of a partition that are marked above the offset of `GROUP.redrive`. */
 export const MARKED_COUNT = 100_000;
 

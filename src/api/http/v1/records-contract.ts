@@ -115,6 +115,10 @@ export const TailEvent = z.object({
   scanned: int,
   unchecked,
   heldBack,
+  unavailablePartitions: z
+    .array(int)
+    .optional()
+    .describe("Present while the tail waits for partitions that have no leader"),
   gaps,
 });
 export type TailEvent = z.infer<typeof TailEvent>;

@@ -1,23 +1,14 @@
 /** The requests and responses of `/api/v1` for transactions. */
+
 import { z } from "zod";
 import { OUTCOMES } from "../../../core/model/outcome.ts";
+import { TRANSACTION_STATES } from "../../../core/transaction/calls.ts";
 import { IdQuery, int, page, paging, search, timeMs, topicPartition, whole } from "./contract.ts";
 
 export const TransactionsQuery = z.strictObject({
   ...paging,
   search,
-  state: z
-    .enum([
-      "Empty",
-      "Ongoing",
-      "PrepareCommit",
-      "PrepareAbort",
-      "CompleteCommit",
-      "CompleteAbort",
-      "PrepareEpochFence",
-      "Dead",
-    ])
-    .optional(),
+  state: z.enum(TRANSACTION_STATES).optional(),
 });
 
 /** `GET /api/v1/transactions/{id}` */

@@ -5,13 +5,13 @@
 
 import type { Compression } from "../../../core/model/compression.ts";
 import {
+  DEFAULT_TOPIC_PARTITION,
   defaultLetterTopic,
   MARKED_COUNT,
   markedOffsets,
 } from "../../../core/model/dead-letters.ts";
 import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { LIMITS } from "../../../core/model/limits.ts";
 import type { Timers } from "../../../ports/clock.ts";
 import type { Random } from "../../../ports/random.ts";
 import type { Admin } from "../../admin/admin.ts";
@@ -64,9 +64,6 @@ export interface Marks {
 export const METADATA_BYTES = 4_096;
 export const HEADER = "__dlq.errors.";
 
-/** Beside a named topic, the default one's partitions are numbered from here, which no topic reaches. */
-const BESIDE_NAMED = LIMITS.partitionsPerTopicCount;
-
 /**
  * The letters in the queue's topic, and those that its default topic has from before it named one.
  * Rejects at once if a partition has no leader.
@@ -84,7 +81,7 @@ export async function backlogsOf(
     // A broker of release 0.6.0 knows no default topics, and hides the name under ACLs.
     backlogsIn(admin, groupId, own, call).catch(orIfDenied([])),
   ]);
-  const first = topic === null ? 0 : BESIDE_NAMED;
+  const first = topic === null ? 0 : DEFAULT_TOPIC_PARTITION;
   return [...named, ...earlier.map((one) => ({ ...one, number: first + one.partition }))];
 }
 

@@ -192,8 +192,9 @@ async function* tailEvents(
   print: Print,
 ): AsyncGenerator<ServerEvent> {
   for await (const chunk of tailRecords(gateway, request)) {
-    const { cursor, gaps, heldBack, records, scanned, unchecked } = chunk;
-    const data = await print(records, JSON.stringify({ scanned, unchecked, heldBack, gaps }));
+    const { cursor, gaps, heldBack, records, scanned, unavailablePartitions, unchecked } = chunk;
+    const notes = { scanned, unchecked, heldBack, unavailablePartitions, gaps };
+    const data = await print(records, JSON.stringify(notes));
     yield { event: "records", id: encodeCursor(cursor), data };
   }
 }

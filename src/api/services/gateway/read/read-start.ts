@@ -139,15 +139,21 @@ export function watchedPartitions(
   topic: TopicImage,
   request: ReadRequest,
 ): readonly TopicPartition[] {
-  const { isolation, partitions, start, wantsHeldBack } = request;
-  if (wantsHeldBack !== true || isolation !== "read_committed") return [];
+  if (request.wantsHeldBack !== true || request.isolation !== "read_committed") return [];
+  return coveredPartitions(topic, request)
+    .filter((partition) => (topic.partitions[partition]?.leader ?? -1) >= 0)
+    .map((partition) => ({ topic: topic.name, partition }));
+}
+
+export function coveredPartitions(
+  topic: TopicImage,
+  { partitions, start }: ReadRequest,
+): readonly number[] {
   const cursor = start.type === "cursor" ? start.cursor : undefined;
   const named =
     cursor === undefined ? partitions : cursor.wholeTopic ? undefined : cursor.positions.keys();
   if (cursor !== undefined) checkSameTopic(topic, cursor);
-  return checkedPartitions(topic, named ?? topic.partitions.keys())
-    .filter((partition) => (topic.partitions[partition]?.leader ?? -1) >= 0)
-    .map((partition) => ({ topic: topic.name, partition }));
+  return checkedPartitions(topic, named ?? topic.partitions.keys());
 }
 
 /** Whether the read covers the whole log, so that a partition can join it later. */

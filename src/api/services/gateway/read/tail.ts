@@ -1,5 +1,6 @@
 /** Follows a topic through the gateway, independent of the client's protocol. */
 import type { Assignment, RawRecord } from "../../../../client/index.ts";
+import type { TopicImage } from "../../../../core/metadata/image.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { HeldBack, Unchecked } from "../../../../core/record/search-notes.ts";
 import { matching } from "../filters/search.ts";
@@ -13,6 +14,7 @@ import { readPage } from "./read.ts";
 import {
   checkedPartitions,
   checkSameTopic,
+  coveredPartitions,
   type ReadRequest,
   type ReadStart,
   resolveStart,
@@ -25,6 +27,8 @@ export interface TailChunk {
   readonly unchecked: Unchecked | null;
   /** What is held back at present. It replaces the list of the previous chunk. */
   readonly heldBack: readonly HeldBack[];
+  /** The partitions that have no leader at present. Absent if there are none, or without `wantsHeldBack`. */
+  readonly unavailablePartitions?: readonly number[] | undefined;
   /** Continues after these records. */
   readonly cursor: Cursor;
   /** They lie before the records. */
@@ -39,8 +43,9 @@ const HELD_BACK_CHECK_MS = 2_000;
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Yields the first chunk as soon as the start is known, and then whenever the cursor or `heldBack` has changed. It
- * fetches only as fast as chunks are taken. Throws ABORTED when the signal aborts.
+ * Yields the first chunk as soon as the start is known, and then whenever the cursor, `heldBack` or
+ * `unavailablePartitions` has changed. It fetches only as fast as chunks are taken.
+ * Throws ABORTED when the signal aborts.
  */
 export async function* tailRecords(
   gateway: Gateway,
@@ -58,13 +63,13 @@ export async function* tailRecords(
     throw new OttlaError("INVALID_REQUEST", message, { field: "until" });
   }
   const startedMs = gateway.ports.clock.wallMs();
-  await gateway.topic(caller, request.topic);
+  let unavailablePartitions = leaderless(await gateway.topic(caller, request.topic), request);
   await gateway.filters.match(request, []);
   const source = new BatchSource(gateway, request);
   using held = watchHeldBack(gateway, request);
   let heldBack = held.current;
   try {
-    let cursor = yield* firstChunk(gateway, source, request, heldBack);
+    let cursor = yield* firstChunk(gateway, source, request, { heldBack, unavailablePartitions });
     const assign = () =>
       source.assign(
         [...cursor.positions].map(([partition, offset]) => {
@@ -78,15 +83,25 @@ export async function* tailRecords(
       checkSameTopic(topic, cursor);
       if (await source.takeOvertaken()) {
         const resumed = { ...request, start: { type: "cursor", cursor } } as const;
-        cursor = yield* firstChunk(gateway, source, resumed, heldBack);
+        cursor = yield* firstChunk(gateway, source, resumed, { heldBack, unavailablePartitions });
         assign();
         continue;
       }
-      if (positions !== undefined || heldBack !== held.current) {
+      const offline = leaderless(topic, request);
+      const hasNews = heldBack !== held.current || `${offline}` !== `${unavailablePartitions}`;
+      if (positions !== undefined || hasNews) {
+        unavailablePartitions = offline;
         cursor = { ...cursor, positions: positions ?? cursor.positions };
         heldBack = held.current;
         const found = matching(scanned, await gateway.filters.match(request, scanned));
-        yield { ...found, scanned: scanned.length, cursor, gaps: [], heldBack };
+        yield {
+          ...found,
+          scanned: scanned.length,
+          cursor,
+          gaps: [],
+          heldBack,
+          unavailablePartitions,
+        };
         share.delivered();
       }
       if (cursor.wholeTopic && topic.partitions.length > cursor.positions.size) {
@@ -99,6 +114,14 @@ export async function* tailRecords(
   } finally {
     await source.close();
   }
+}
+
+function leaderless(topic: TopicImage, request: ReadRequest): number[] | undefined {
+  if (!request.wantsHeldBack) return undefined;
+  const found = coveredPartitions(topic, request).filter(
+    (at) => (topic.partitions[at]?.leader ?? -1) < 0,
+  );
+  return found.length > 0 ? found : undefined;
 }
 
 /** Checks in the background, so that a leader that does not answer delays no other partition. */
@@ -140,7 +163,7 @@ async function* firstChunk(
   gateway: Gateway,
   source: BatchSource,
   request: ReadRequest,
-  heldBack: readonly HeldBack[],
+  obstacles: Pick<TailChunk, "heldBack" | "unavailablePartitions">,
 ): AsyncGenerator<TailChunk, Cursor> {
   const { share, start } = request;
   const chunk =
@@ -157,7 +180,7 @@ async function* firstChunk(
           unchecked: null,
           ...(await resolveStart(gateway, source.consumer, request, "oldest")),
         };
-  yield { ...chunk, heldBack };
+  yield { ...chunk, ...obstacles };
   share.delivered();
   return chunk.cursor;
 }

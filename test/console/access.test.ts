@@ -100,7 +100,7 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
   await fill({
     "Topic prefix": "ord",
     "Max. partitions in total": "9",
-    "Max. retention in hours": "24",
+    "Max. retention": "24h",
   });
   await picture("set-limit");
   await press("Set limit");
@@ -111,7 +111,10 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
   await picture("violations");
   await page.keyboard.press("Escape");
   await follow('Edit the limit for "ord"');
-  await fill({ "Max. retention in hours": "" });
+  expect(await page.getByLabel("Max. retention").inputValue()).toBe("1d");
+  await fill({ "Max. retention": "24" });
+  await shows("Give a duration with its unit");
+  await fill({ "Max. retention": "" });
   await press("Set limit");
   await page.getByRole("cell", { name: "None" }).waitFor();
   await follow('Remove the limit for "ord"');

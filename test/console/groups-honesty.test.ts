@@ -122,6 +122,14 @@ it("applies the offsets of the preview, or refuses it as outdated", async () => 
   await follow("Delete group");
   await shows(/1 committed offset in visits.* 20 unread records/);
   await picture("delete");
+  await page.getByLabel("Type the group's id to confirm").fill("reports");
+  await admin.alterGroupOffsets("reports", [{ ...visits, offset: 5 }]);
+  await button("Delete group").click();
+  await shows("The group has changed, so it was not deleted.");
+  await shows(/1 committed offset in visits.* 55 unread records/);
+  expect(await committed()).toBe(5);
+  await button("Delete group").click();
+  await shows("Deleted group reports.");
 });
 
 it("shows no green and no lag of 0 for a consumer that has never committed in a partition", async () => {

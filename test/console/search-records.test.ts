@@ -194,7 +194,13 @@ it("does not say that nothing matches while a broker is dead, or the registry si
   await button("Search further").click();
   await shows(/the search cannot continue.*the schema registry is unavailable/);
   await button("Live tail").click();
-  await shows(/^Live$/);
+  await shows("Waiting for 1 partition without a leader: 1.");
+  await shows(/^Incomplete$/);
+  await picture("incomplete");
+  const tops = [page.getByRole("link", { name: "Import" }), button("Live tail")].map(
+    async (each) => (await each.boundingBox())?.y,
+  );
+  expect(await tops[0]).toBe(await tops[1]);
   await producer.send(encoded);
   await shows(/The tail is waiting.*the schema registry is unavailable/);
   await picture("registry");

@@ -158,3 +158,11 @@ it("keeps a refusal and a partial result on screen, and acts only on what it sho
   await shows("Discarded 23 kept records.");
   await page.getByRole("button", { name: "null: 1" }).waitFor();
 });
+
+it("gives no total lag of a stopped application with an input that the user may not describe", async () => {
+  await app.close();
+  await admin.alterGroupOffsets("app", [{ topic: "out", partition: 0, offset: 0 }]);
+  await logIn("operator", "streams/app");
+  await shows("also reads topics that you may not describe");
+  expect(await page.locator(".stats dd").nth(2).textContent()).toMatch(/^unknown/);
+});

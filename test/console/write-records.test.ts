@@ -197,6 +197,30 @@ it("asks about a mistyped topic and a past time, and reports what was delivered 
   await warns("once is not pending");
 });
 
+it("does not cancel a replacement of the record that it showed", async () => {
+  const reminder = { topic: "bulk", scheduleId: "swapped", value: "a", delayMs: 3_600_000 };
+  await admin.createSchedule(reminder);
+  await openAs("schedules");
+  await follow("Cancel swapped");
+  await admin.createSchedule(reminder);
+  await press("Cancel the record");
+  await warns("has been replaced since it was listed");
+  await open("schedules");
+  await follow("Cancel swapped");
+  await press("Cancel the record");
+  await shows("Cancelled swapped.");
+});
+
+it("says that a compatibility level is unchanged, unless it was inherited", async () => {
+  await registry.register("pinned", { schemaType: "AVRO", schema: '"int"' });
+  await openAs("schemas/pinned?dialog=compatibility");
+  await press("Save");
+  await shows("Set the compatibility level to BACKWARD.");
+  await open("schemas/pinned?dialog=compatibility");
+  await press("Save");
+  await warns("The compatibility level was already BACKWARD.");
+});
+
 it("sends a dead letter's job back to its queue", async () => {
   await producer.send({ topic: "jobs", value: "mail" });
   await using queue = new QueueConsumer({
@@ -218,7 +242,7 @@ it("sends a dead letter's job back to its queue", async () => {
   await dialog().locator(".command").waitFor();
   await picture("letter");
   await press("Send back");
-  await shows("Sent the job back to queue mailer.");
+  await shows("Sent 1 dead letter back.");
   await expect.poll(() => offsets).toEqual([0, 1]);
   expect(await stored("__dead-letters.mailer")).toHaveLength(1);
   await queue.close();

@@ -1,11 +1,13 @@
 /** Imports that are repeated, writes that the broker asks about, and deletions of schemas that were shown. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { Admin } from "../../src/client/index.ts";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { rebalance } from "../../src/cli/kubernetes/setup.ts";
+import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 import { callApi } from "../support/http-api.ts";
@@ -95,6 +97,85 @@ test("a part that is repeated on any broker, even after partitions were added, i
   expect(await stored("twice")).toEqual([...first, ...second]);
 });
 
+test("a repeat of more batches than a leader keeps is written once, also after a restart", async () => {
+  const configs = { "max.message.bytes": "1000" };
+  await admin.createTopics([{ name: "many", assignment: [[3]], configs }]);
+  const records = numbered(0, 40).map((each) => ({ ...each, value: each.value.padEnd(600) }));
+  const { cursor } = (await post("many/import/check", records)).json;
+  const write = async () => (await post(`many/import?cursor=${cursor}`, records)).status;
+  expect([await write(), await write()]).toEqual([200, 200]);
+  await cluster.killBroker(3);
+  await cluster.startBroker(3);
+  await expect.poll(write, { timeout: 60_000 }).toBe(200);
+  expect(await stored("many")).toEqual(records);
+}, 120_000);
+
+test("a cursor does not apply to a topic that was deleted and created again", async () => {
+  const [records, topic] = [numbered(0, 2), { name: "again", partitions: 1 }];
+  await admin.createTopics([topic]);
+  const first = (await post("again/import/check", records)).json.cursor;
+  const { cursor } = (await post(`again/import?cursor=${first}`, records)).json;
+  expect((await api("DELETE /topics/again")).status).toBe(204);
+  expect((await api("POST /topics", topic)).status).toBe(201);
+  const { json, status } = await post(`again/import?cursor=${cursor}`, records);
+  expect([status, json.error.field]).toEqual([400, "cursor"]);
+  expect(await stored("again")).toEqual([]);
+});
+
+test("a cancellation with a revision spares a replacement, and survives runs", async () => {
+  await admin.createTopics([{ name: "timed", partitions: 1 }]);
+  const name = { topic: "timed", scheduleId: "a" };
+  const listed = async () => (await admin.listSchedules({ topic: "timed" })).schedules[0];
+  const cancel = (revision: unknown) => admin.cancelSchedule(name, { revision: `${revision}` });
+  const outdated = { code: "PREVIEW_OUTDATED" };
+  const deliverAt = Date.now() + 3_600_000;
+  await admin.createSchedule({ ...name, value: "1", deliverAt });
+  const old = await listed();
+  await admin.createSchedule({ ...name, value: "2", deliverAt });
+  await expect(cancel(old?.revision)).rejects.toMatchObject(outdated);
+  expect((await command(`schedule cancel timed a --revision ${old?.revision}`)).code).toBe(3);
+
+  const { revision } = (await listed())!;
+  await using producer = new Producer({ ...cluster.clientOptions, transactionalId: "timer" });
+  await producer.transaction(async (transaction) => {
+    await transaction.send({ ...name, value: "3", cron: "* * * * * *" });
+    await expect(cancel(revision)).rejects.toMatchObject(outdated);
+  });
+  await expect.poll(async () => (await listed())?.cron).toBe("* * * * * *");
+  const recurring = (await listed())?.revision;
+  await expect
+    .poll(async () => (await listed())?.revision, { timeout: 30_000 })
+    .not.toBe(recurring);
+  expect(await cancel(recurring)).toEqual({ cancelled: true });
+  expect(await cancel(recurring)).toEqual({ cancelled: false });
+});
+
+test("a group's deletion is previewed, and refused if its offsets have changed since", async () => {
+  await admin.createTopics([{ name: "read", partitions: 1 }]);
+  const commit = (offset: number) =>
+    admin.alterGroupOffsets("readers", [{ topic: "read", partition: 0, offset }]);
+  const revision = async () => (await api("GET /groups/readers")).json.revision;
+  await commit(0);
+  expect((await command("group delete readers --dry-run")).stdout).toMatch(
+    /^dry run.*loses 1 committed offset in read/,
+  );
+  const old = await revision();
+  await api("POST /topics/read/records", { value: "1" });
+  expect(await revision()).toBe(old);
+  await commit(1);
+  expect((await api(`DELETE /groups/readers?revision=${old}`)).status).toBe(409);
+  expect((await api(`DELETE /groups/readers?revision=${await revision()}`)).status).toBe(204);
+});
+
+test("the chart's setup does not call a cluster balanced if the plan has warnings", async () => {
+  const plan = await admin.planRebalance();
+  const lines: string[] = [];
+  const uneven = { ...plan, moves: [], refusals: [], warnings: ["Broker 3 is left out."] };
+  using _planned = vi.spyOn(admin, "planRebalance").mockResolvedValue(uneven);
+  await rebalance(admin, 1_000_000, (line) => void lines.push(line));
+  expect(lines).toEqual(["The plan has no moves. Broker 3 is left out."]);
+});
+
 test("a careful write is refused for a missing topic, a past time and a missing schema", async () => {
   const asked = async (path: string, record: object = { value: "1" }) =>
     (await api(`POST /topics/${path}`, record)).json.error;
@@ -179,6 +260,9 @@ test("after an outage, a part is repeated exactly, and a silent registry is no m
   const write = () => post(`outage/import?cursor=${cursor}`, records);
   await Promise.all([2, 3].map((id) => cluster.killBroker(id)));
   expect((await write()).status).toBeGreaterThanOrEqual(500);
+  await expect(admin.listSchedules({ timeoutMs: 5_000 })).rejects.toThrow(
+    /^some scheduled records are unavailable/,
+  );
   const careful = await api("POST /topics/outage/records?careful=true", { value: "plain" });
   expect(careful.json.error.message).toContain("the schema registry does not answer");
   await Promise.all([2, 3].map((id) => cluster.startBroker(id)));

@@ -220,8 +220,10 @@ async function askLeader<Name extends "ListSchedules" | "CancelSchedule">(
     },
     whole,
   ).catch((thrown: unknown) => {
-    const { code } = toOttlaError(thrown);
-    if (code !== "LEADER_NOT_AVAILABLE" && code !== "NOT_LEADER_OR_FOLLOWER") throw thrown;
+    const { code, retriable } = toOttlaError(thrown);
+    // A cancellation whose connection broke may have been applied, so it keeps its own error.
+    const isOutage = name === "ListSchedules" ? retriable : code === "LEADER_NOT_AVAILABLE";
+    if (!isOutage) throw thrown;
     const message =
       "some scheduled records are unavailable, because the broker that keeps them is down or not ready";
     throw new OttlaError(code, message, { cause: thrown });

@@ -43,11 +43,11 @@ async function search(topic: string, query: Query): Promise<readonly string[]> {
   return placesOf(records);
 }
 
-async function register(subject: string, schema: string): Promise<void> {
+async function register(subject: string, schema: string, schemaType = "AVRO"): Promise<void> {
   const response = await fetch(`${cluster.httpUrl}/subjects/${subject}/versions`, {
     method: "POST",
     headers: { "content-type": "application/json" },
-    body: JSON.stringify({ schema }),
+    body: JSON.stringify({ schema, schemaType }),
   });
   expect(response.status).toBe(200);
 }
@@ -58,7 +58,7 @@ beforeAll(async () => {
   producer = new Producer(cluster.clientOptions);
   await admin.createTopics([
     { name: "orders", partitions: 3 },
-    ...["typed", "held", "foreign"].map((name) => ({ name, partitions: 1 })),
+    ...["typed", "spelt", "held", "foreign"].map((name) => ({ name, partitions: 1 })),
   ]);
   // One key lies in several partitions, and timestamps are out of order.
   const rows = [
@@ -84,6 +84,13 @@ beforeAll(async () => {
   await write("name", "bob");
   await write("pair", { shop: "eu", id: 7 });
   await write("pair", { shop: "eu", id: 8 });
+  // Protobuf takes a number and camel case, and prints a string and the field's own name.
+  const message = 'syntax = "proto3"; message K { int64 id = 1; string order_id = 2; }';
+  await register("spelt-key", message, "PROTOBUF");
+  for (const id of [42, 43]) {
+    const record = { key: { id, orderId: "a" }, value: "v" };
+    await api("POST /topics/spelt/records?keySubject=spelt-key", record);
+  }
 });
 afterAll(async () => {
   await producer?.close();
@@ -94,7 +101,9 @@ afterAll(async () => {
 test.each<[string, Query, string]>([
   ["orders", { key: "alice" }, "0-0 0-1 0-2 0-3 2-0 2-1"],
   ["orders", { key: "alice", since: at(10), until: at(30) }, "0-0 0-2 2-1"],
-  ["orders", { until: at(11) }, "0-0 0-3"],
+  ["orders", { until: at(11), filter: "true" }, "0-0 0-3"],
+  ["orders", { key: "alice", since: at(10) }, "0-0 0-1 0-2 2-0 2-1"],
+  ["spelt", { key: '{"id":42,"orderId":"a"}' }, "0-0"],
   ["orders", { key: "alice", until: at(30), filter: "value.n > 3" }, "0-3 2-1"],
   ["orders", { key: BINARY.toString("base64"), keyEncoding: "base64" }, "1-1"],
   ["orders", { key: "" }, "1-2"],
@@ -112,6 +121,20 @@ test.each<[string, Query, string]>([
   expect(placesOf(jsonLines(stdout)).join(" ")).toBe(places);
   expect((await search(topic, query)).join(" ")).toBe(places);
   expect((await search(topic, { ...query, order: "newest" })).join(" ")).toBe(places);
+});
+
+test("two reads that meet at a time print each record once", async () => {
+  const halves = [
+    await consume("orders", "--from", "beginning", "--until", at(25)),
+    await consume("orders", "--from", at(25), "--until", "end"),
+  ];
+  const places = placesOf(halves.flatMap(({ stdout }) => jsonLines(stdout)));
+  expect(places).toEqual(await search("orders", {}));
+});
+
+test("a key that its schema refuses is no plain miss", async () => {
+  const { records, unchecked } = await read("spelt", { key: '{"id":"x"}' });
+  expect([records, unchecked?.reason]).toEqual([[], expect.stringContaining("does not fit")]);
 });
 
 test("a search says how far it has looked", async () => {
@@ -134,7 +157,7 @@ test("bad input is refused with its field", async () => {
     expect(await ask("orders", query)).toMatchObject({ status: 400, json: { error: { field } } });
   }
   for (const [words, text] of [
-    [["--from", at(2), "--until", at(1)], "expected a time after the start"],
+    [["--key", "a", "--from", at(2), "--until", at(1)], "expected a time after the start"],
     [["--filter", "value.n >"], "--filter is not valid"],
     [["--key", "a", "--group", "g"], "cannot be used with"],
   ] as const) {

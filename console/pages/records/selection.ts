@@ -55,8 +55,8 @@ export const readsContent = ({ filter, key }: Selection): boolean => (filter ?? 
 /** The part of a request that applies to every page. */
 export function scopeOf(selection: Selection): Query {
   const { at, filter, from, key, keyEncoding, partition, until } = selection;
-  // Between two times, an earlier record that was written late is left out, as by the command.
-  const since = from === "time" && until !== undefined ? at : undefined;
+  // A search leaves out an earlier record that was written late, as the command does.
+  const since = from === "time" && isSearch(selection) ? at : undefined;
   const search = { key, keyEncoding, since, until, filter: filter && filterExpression(filter) };
   return { partition, ...search, encoding: "text" };
 }
@@ -78,7 +78,8 @@ export function consumeOptions(selection: Selection): Options {
     ...(!live && { from: start, until: until ?? "end", "exit-at-end": until !== undefined }),
     key,
     "key-encoding": keyEncoding,
-    filter: filter && filterExpression(filter),
+    // Only in a search does the command compare each record with the times.
+    filter: filter ? filterExpression(filter) : until !== undefined && key === undefined && "true",
     isolation: "read_committed",
     ...(readsContent(selection) && REGISTRY_OPTION),
   };

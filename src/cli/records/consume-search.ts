@@ -39,8 +39,7 @@ export class ConsumeSearch {
     const { from, key, keyEncoding, until } = options;
     const filter = options.filter?.trim() || undefined;
     const untilMs = until?.type === "timestamp" ? until.timestampMs : undefined;
-    const sinceMs =
-      untilMs !== undefined && from.type === "timestamp" ? from.timestampMs : undefined;
+    const sinceMs = from.type === "timestamp" ? from.timestampMs : undefined;
     const wanted = key === undefined ? key : usage(() => searchKey(key, keyEncoding, "--key"));
     this.#search = { key: wanted, filter, sinceMs, untilMs };
     usage(() => checkTimes(this.#search, "--until"));
@@ -70,9 +69,8 @@ export class ConsumeSearch {
     return records;
   }
 
-  /** Says how far a search by key or filter has looked. */
+  /** Says how far the search has looked. */
   summarize(partitionsCount: number, isAtEnd: boolean): void {
-    if ((this.#search.key ?? this.#search.filter) === undefined) return;
     if (this.#unchecked !== null) note(`warning: ${describeUnchecked(this.#unchecked)}`);
     const where = `${count(this.#scannedCount, "record")} in ${count(partitionsCount, "partition")}`;
     const end = isAtEnd ? "reached its end" : "was stopped, so more may match";
@@ -103,6 +101,7 @@ function lazyDecoder(options: SearchOptions, command: Command): SearchDecoder {
     }
   };
   return {
+    respellKey: async (record, json) => ((await opened) as RecordDecoder).respellKey(record, json),
     async forSearch(records, part) {
       const framed = records.filter((record) => framedPart(record, part) !== undefined);
       if (framed.length === 0) return [];

@@ -164,8 +164,8 @@ With --output json, each record is one JSON object per line, and --format is ign
 The members of a group share its partitions and resume from its committed offsets. With
 --exit-at-end, a member exits when it has read its partitions up to their end offsets at startup.
 
-Timestamps can be out of order, so --until with a time reads each partition to its end, and prints
-the records before that time. A group stops at the first record that is not before it.
+Timestamps can be out of order. Without --key or --filter, a time stands for each partition's first
+record that is not before it. A search reads on, and prints exactly the records between its times.
 
 Examples:
   $ ottla consume orders --from beginning --exit-at-end
@@ -250,7 +250,7 @@ async function consume(
     setTimeout(() => late.abort(), PRINTED_MS);
   };
   onStopSignals({ onStop });
-  const stops = new StopOffsets(options);
+  const stops = new StopOffsets({ ...options, isSearch: search !== undefined });
   const printer = new BatchPrinter(print, write);
   using heldBack = new HeldBackNotes(partitions, options);
   const findEnds = async (): Promise<readonly PartitionOffset[]> => {
@@ -495,9 +495,7 @@ function offsetOf(from: StartPosition) {
 
 /** The import is lazy so that other reads do not load the evaluator of filters. */
 async function searchOf(options: Options, command: Command): Promise<ConsumeSearch | undefined> {
-  const { filter, group, key, until } = options;
-  const hasEndTime = until?.type === "timestamp" && group === undefined;
-  if (key === undefined && filter === undefined && !hasEndTime) return undefined;
+  if ((options.key ?? options.filter) === undefined) return undefined;
   const { ConsumeSearch } = await import("./consume-search.ts");
   return new ConsumeSearch(options, command);
 }

@@ -23,15 +23,14 @@ export class StopOffsets {
 
   constructor({
     exitAtEnd,
-    group,
+    isSearch,
     until,
-  }: { readonly exitAtEnd: boolean; readonly group?: string; readonly until?: UntilPosition }) {
+  }: { readonly exitAtEnd: boolean; readonly isSearch?: boolean; readonly until?: UntilPosition }) {
     this.isBounded = exitAtEnd || until !== undefined;
     this.#untilOffset = until?.type === "offset" ? until.offset : NEVER;
     const untilMs = until?.type === "timestamp" ? until.timestampMs : NEVER;
-    // An earlier timestamp can follow a later one, so the read goes on. A group must stop, because it
-    // would commit past the records that it skips.
-    this.#untilMs = group === undefined ? NEVER : untilMs;
+    // An earlier timestamp can follow a later one, so a search goes on.
+    this.#untilMs = isSearch ? NEVER : untilMs;
     // An idle partition never delivers a record after the time, so it ends where it is at that time.
     this.#endsDueMs = exitAtEnd || until?.type === "end" ? 0 : untilMs;
   }

@@ -155,6 +155,18 @@ export class RecordDecoder {
     return decoded;
   }
 
+  /** Encodes JSON by the schema of a decoded key, and decodes it again. */
+  async respellKey(record: PrintableRecord, json: string): Promise<Decoding> {
+    const { key } = framedOf("key", record.key as Buffer, record.headers);
+    const schema = await this.#schema(key, `${record.topic}-key`, new Map());
+    try {
+      return { schema: key, json: schema.decodeJson(schema.encodeJson(json, {})) };
+    } catch (thrown) {
+      if (!(thrown instanceof SchemaError)) throw thrown;
+      return { error: thrown.message };
+    }
+  }
+
   async #field(
     record: PrintableRecord,
     field: Field,

@@ -67,16 +67,19 @@ describe("StopOffsets", () => {
     expect(stops.countBefore(batch(4, 5, 9))).toBe(1);
   });
 
-  it("reads past a later timestamp, because an earlier one may follow", () => {
-    const stops = new StopOffsets({ exitAtEnd: false, until: untilPosition("+2ms", NOW) });
+  it("lets a search read past a later timestamp, because an earlier one may follow", () => {
+    const stops = new StopOffsets({
+      exitAtEnd: false,
+      isSearch: true,
+      until: untilPosition("+2ms", NOW),
+    });
     expect(stops.countBefore(batch(0, 1, 2, 3))).toBe(4);
     expect(stops.isReached(partition, 4)).toBe(false);
   });
 
-  it("stops a group at the first record at the time, and needs the end offsets once the time has come", () => {
+  it("stops at the first record at the time, and needs the end offsets once the time has come", () => {
     const stops = new StopOffsets({
       exitAtEnd: false,
-      group: "g",
       until: untilPosition("+2ms", NOW),
     });
     expect([stops.needsEnds(NOW), stops.needsEnds(NOW + 2)]).toEqual([false, true]);

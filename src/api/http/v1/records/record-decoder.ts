@@ -27,7 +27,7 @@ export type DecodedRecord = Partial<Record<Part, DecodedPart>>;
 
 export interface SchemaAccess {
   readonly session: Pick<RegistrySession, "current" | "known" | "rights" | "source">;
-  readonly worker: Pick<SchemaWorker, "decode">;
+  readonly worker: Pick<SchemaWorker, "decode" | "encode">;
 }
 
 interface Item {
@@ -63,6 +63,7 @@ export const NO_REGISTRY: SearchDecoder = {
       (record) =>
         framedPart(record, part) && { error: "it names a schema, and http.apis lacks registry" },
     ),
+  respellKey: async () => undefined,
 };
 
 export class RecordDecoder implements SearchDecoder {
@@ -105,11 +106,32 @@ export class RecordDecoder implements SearchDecoder {
     return (await this.decode(records, [part])).map(({ [part]: decoded }) => {
       if (decoded === undefined) return undefined;
       const { isTransient, json, schema } = decoded;
-      if (json !== undefined) return { json: json.toString() };
+      if (json !== undefined) return { json: json.toString(), schema: schema.id ?? undefined };
       if (!isTransient) return { error: String(schema.error) };
       const message = `the search cannot continue, because a ${part} cannot be decoded: ${schema.error}`;
       throw new OttlaError("LEADER_NOT_AVAILABLE", message, { field: "decode" });
     });
+  }
+
+  async respellKey(record: RawRecord, json: string): Promise<Decoded> {
+    const { session, worker } = await (this.#access as Promise<SchemaAccess>);
+    const framed = framedPart(record, "key") as Framed;
+    const found = this.#find(session, { part: "key", framed, into: {} });
+    if (found === undefined) return { error: "the schema has been deleted" };
+    const [source, { owner }] = [session.source(found), this.#options];
+    try {
+      const encoded = (await worker.encode(source, [json], {}, owner))[0]!;
+      const decoded =
+        "error" in encoded ? encoded : (await worker.decode(source, [encoded.value], owner))[0]!;
+      return "error" in decoded ? { error: decoded.error.message } : { json: decoded.value };
+    } catch (thrown) {
+      if (!(thrown instanceof SchemaError)) throw thrown;
+      throw new OttlaError(
+        "LEADER_NOT_AVAILABLE",
+        `the search cannot continue: ${thrown.message}`,
+        { field: "key" },
+      );
+    }
   }
 
   /**

@@ -26,11 +26,18 @@ export type Part = "key" | "value";
 
 /** JSON text, or why there is none. Undefined for a part that names no schema. */
 export type Decoded =
-  { readonly json?: string | undefined; readonly error?: string | undefined } | undefined;
+  | {
+      readonly json?: string | undefined;
+      readonly error?: string | undefined;
+      readonly schema?: number | string | undefined;
+    }
+  | undefined;
 
 export interface SearchDecoder {
   /** Rejects if another attempt may succeed, as when the registry does not answer. */
   forSearch(records: readonly RawRecord[], part: Part): Promise<readonly Decoded[]>;
+  /** Encodes JSON by the schema of a decoded key, and decodes it again. */
+  respellKey(record: RawRecord, json: string): Promise<Decoded>;
 }
 
 /** A record as a filter sees it. */
@@ -130,14 +137,24 @@ async function byKey(
     key?.length === bytes.length && key.equals(bytes);
   if (typeof wanted !== "string") return records.map(isStored);
   const decoded = await decoder?.forSearch(records, "key");
+  // A schema takes several spellings of a value, and prints one of them.
+  const spellings = new Map<unknown, Decoded>();
+  for (const [index, each] of decoded?.entries() ?? []) {
+    if (each?.json === undefined || spellings.has(each.schema)) continue;
+    spellings.set(each.schema, await decoder?.respellKey(records[index] as RawRecord, wanted));
+  }
   // An object matches whatever its spacing and the order of its fields.
   const structure = structureOf(wanted);
   return records.map((record, index) => {
     if (isStored(record)) return true;
-    const { error, json } = decoded?.[index] ?? {};
+    const { error, json, schema } = decoded?.[index] ?? {};
     if (json === undefined) return error === undefined ? false : undecodable("key", error);
-    if (json === wanted || keyText(json) === wanted) return true;
-    return structure !== undefined && isDeepStrictEqual(structureOf(json), structure);
+    const spelling = spellings.get(schema);
+    if (json === wanted || json === spelling?.json || keyText(json) === wanted) return true;
+    if (structure === undefined) return false;
+    if (isDeepStrictEqual(structureOf(json), structure)) return true;
+    const isMisfit = spelling?.error !== undefined && json.startsWith("{");
+    return isMisfit && `the key that is sought does not fit its schema: ${spelling.error}`;
   });
 }
 

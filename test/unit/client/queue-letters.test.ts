@@ -121,9 +121,10 @@ test("a redrive sends the valid jobs of a refused batch, and none that it cannot
   const admin = { ...clients.admin, alterGroupOffsets: () => Promise.reject(new Error("denied")) };
   await expect(redrive({ ...clients, admin }, "g", ALL)).rejects.toThrow("denied");
   expect(sent).toEqual([]);
-  const { outcome, problems } = await redrive(clients, "g", ALL);
-  expect(`${outcome}: ${problems}`).toMatch(/^partly: .*no key.*Stopped early/);
-  await expect(redrive(clients, "g", ALL)).rejects.toThrow("no letter was sent back: no key");
+  await expect(redrive(clients, "g", ALL)).rejects.toThrow(
+    /no key.*sent back: [1-9].*stopped early/,
+  );
+  await expect(redrive(clients, "g", ALL)).rejects.toThrow("no key (letters sent back: 0;");
   expect(sent.length).toBeGreaterThan(500);
   expect(sent).toEqual(sent.map((_, at) => 2 * at + 1));
 });
@@ -147,13 +148,11 @@ test("a redrive compresses, fetches missing content, and passes refused letters 
       sent.push(`${value}`);
     },
   };
-  expect(await redrive(clients, "g", ALL)).toMatchObject({
-    outcome: "partly",
-    sent: 2_002,
-    problems: [expect.stringMatching(/Left 2 letters.*0:3 names the topic "gone"/)],
-  });
+  await expect(redrive(clients, "g", ALL)).rejects.toThrow(
+    /0:3 names the topic "gone".*sent back: 2002; refused: 2/,
+  );
   isRefusing = false;
-  expect(await redrive(clients, "g", ALL)).toMatchObject({ outcome: "partly", sent: 1 });
+  await expect(redrive(clients, "g", ALL)).rejects.toThrow("sent back: 1; refused: 1");
   expect(await admin.listGroupOffsets("g.redrive")).toMatchObject([
     { offset: 3, metadata: "4-2003" },
   ]);

@@ -38,7 +38,7 @@ const COMPRESSIONS = ["none", "gzip", "zstd", "lz4"] as const;
 
 /**
  * A letter is marked after its job is written, so a call that fails may have sent some unmarked. A letter that
- * its topic cannot take stays a dead letter. The call rejects with that refusal if it has changed nothing.
+ * its topic cannot take stays a dead letter. The call rejects with that refusal after the others are sent.
  */
 export async function redrive(
   clients: QueueClients,
@@ -154,17 +154,13 @@ class Redrive {
   result(): RedriveResult {
     const { sent, skipped } = this.#counts;
     const refusal = this.#refusal ?? (this.#hasStopped ? tooManyMarks() : undefined);
-    if (refusal !== undefined && sent + skipped === 0) {
-      const message = `no letter was sent back: ${refusal.message}`;
+    if (refusal !== undefined) {
+      const left = this.#hasStopped ? "it stopped early" : `refused: ${this.#refusedCount}`;
+      const message = `${refusal.message} (letters sent back: ${sent}; ${left})`;
       throw new OttlaError(refusal.code, message, { cause: refusal });
     }
     const problems = goneProblems(this.#goneCount);
     if (skipped > 0) problems.push(`Skipped ${count(skipped, "letter")} without a job to send.`);
-    if (this.#refusal !== undefined) {
-      const letters = count(this.#refusedCount, "letter");
-      problems.push(`Left ${letters}. The first refusal was: ${this.#refusal.message}.`);
-    }
-    if (this.#hasStopped) problems.push(`Stopped early, because ${tooManyMarks().message}.`);
     return { outcome: outcomeOf(sent + skipped, problems), sent, skipped, problems };
   }
 

@@ -92,7 +92,7 @@ export interface RedriveOptions {
 }
 
 export interface RedriveResult {
-  /** A call that is refused as a whole rejects. */
+  /** A call rejects if a topic refuses any job. */
   readonly outcome: "done" | "nothing" | "partly";
   readonly sent: number;
   /** Letters that do not hold their job, which its topic no longer has either. */

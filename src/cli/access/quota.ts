@@ -75,7 +75,7 @@ function assignment(text: string, earlier: ClientQuota["values"] = {}): ClientQu
   const given = text.slice(name.length + 1);
   const isBytes = key.endsWith("byte_rate");
   const isPlain = /^\d+(?:\.\d+)?$/.test(given);
-  const value = Number(isPlain ? given : isBytes ? parseQuantity(given, "bytes") : undefined);
+  const value = Number(isBytes ? parseQuantity(given, "bytes") : isPlain ? given : undefined);
   if (value > 0) return { ...earlier, [key]: value };
   const units = isBytes ? ", with an optional unit: kB, MB, GB, KiB, MiB or GiB" : "";
   throw new InvalidArgumentError(`It must be ${key}= and a number above 0${units}.`);

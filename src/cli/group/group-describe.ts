@@ -27,6 +27,7 @@ export async function printGroups(
     const { json, table } = TYPE_VIEWS[facts.group.type][view];
     if (output === "json") {
       for (const each of json(facts)) await writeJson(each);
+      if (facts.hasHiddenTopics) note(`warning: ${hiddenNote(facts)}`);
       continue;
     }
     const { head, rows } = table(facts);
@@ -35,6 +36,10 @@ export async function printGroups(
     if (index > 0) await writeLine("");
     await writeLine(formatTable(head, rows));
   }
+}
+
+function hiddenNote({ group }: GroupFacts): string {
+  return `Group ${shownGroup(group.groupId)} reads topics that you may not describe. They are left out.`;
 }
 
 /** Explains why a table is empty or has gaps. */
@@ -53,7 +58,7 @@ function tellOf(facts: GroupFacts, view: DescribeView): void {
     );
   }
   if (view !== "offsets" && view !== "verbose") return;
-  if (hasHiddenTopics) note(`${title} reads topics that you may not describe. They are left out.`);
+  if (hasHiddenTopics) note(hiddenNote(facts));
   else if (partitions.length === 0) note(`${title} has no committed offsets.`);
   const unread = partitions.filter(isUncommitted);
   if (unread.length > 0) {

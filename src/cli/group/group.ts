@@ -285,6 +285,10 @@ Examples:
             // The deletion reports each group's error itself.
           }).catch(() => []);
           const losses = new Map(before.map((facts) => [facts.group.groupId, deletionLoss(facts)]));
+          // The broker that is asked may not know yet that a queue's pause has ended.
+          const queues = new Set(
+            before.flatMap(({ group }) => (group.type === "share" ? group.groupId : [])),
+          );
           for (const groupId of groupIds) {
             try {
               await admin.deleteGroups([groupId]);
@@ -302,7 +306,9 @@ Examples:
             const settings = await admin.describeGroupConfigs(groupId).catch(() => []);
             if (
               settings.some(
-                ({ key, source }) => source === "DYNAMIC_GROUP_CONFIG" && key !== "share.paused",
+                ({ key, source }) =>
+                  source === "DYNAMIC_GROUP_CONFIG" &&
+                  !(key === "share.paused" && queues.has(groupId)),
               )
             ) {
               note(

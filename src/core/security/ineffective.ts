@@ -111,6 +111,9 @@ function principalMistake(principal: string, naming: Naming): Mistake | undefine
   }
   const inner = misplacedPrincipal(name, naming);
   if (inner !== undefined) return refuse(`which has two types; did you mean ${quoted(inner)}?`);
+  // A distinguished name has commas too.
+  if (name.includes(",") && !name.includes("="))
+    return refuse("which is a list; add an ACL for each name");
   if (name !== WILDCARD && name.includes(WILDCARD) && !WILDCARD_HOST.test(name))
     return refuse(`but * is a wildcard only on its own; add an ACL for each name, or for ${type}*`);
   return hiddenMistake("principal", name, type);

@@ -40,6 +40,7 @@ it("warns of a principal that differs from a user only in case", () => {
 });
 
 it.each<[Partial<AclBinding>, string]>([
+  [{ principal: "User:alice,User:bob" }, "which is a list"],
   [{ resourceName: "shop.*" }, 'did you mean the prefix "shop."?'],
   [{ resourceName: "shop.*", patternType: "prefixed" }, 'the prefix "shop."'],
   [{ resourceName: "*", patternType: "prefixed" }, "the literal name *, for every topic"],

@@ -185,7 +185,7 @@ it("does not say that nothing matches while a broker is dead, or the registry si
   await expect.poll(() => admin.listPartitionReassignments(), { timeout: 30_000 }).toEqual([]);
   await cluster.killBroker(3);
   await open("topics/orders?key=carol&from=oldest");
-  await shows("without a leader are missing: 1");
+  await shows("there is no leader for partition 1");
   await shows("No match so far");
   await picture("dead");
 
@@ -194,7 +194,7 @@ it("does not say that nothing matches while a broker is dead, or the registry si
   await button("Search further").click();
   await shows(/the search cannot continue.*the schema registry is unavailable/);
   await button("Live tail").click();
-  await shows("Waiting for 1 partition without a leader: 1.");
+  await shows("Waiting for a leader of partition 1.");
   await shows(/^Incomplete$/);
   await picture("incomplete");
   const tops = [page.getByRole("link", { name: "Import" }), button("Live tail")].map(

@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { named } from "../../../src/core/base/text.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Topic } from "../../lib/contract.ts";
 import { count, number, printable } from "../../lib/format.ts";
@@ -34,7 +35,7 @@ interface ViewProps {
 
 const LISTED_COUNT = 10;
 const listed = (partitions: readonly number[]): string =>
-  partitions.slice(0, LISTED_COUNT).join(", ") +
+  named("partition", partitions.slice(0, LISTED_COUNT)) +
   (partitions.length > LISTED_COUNT ? " and more" : "");
 
 export function Records({ topic }: { topic: Topic }): VNode {
@@ -88,8 +89,7 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
     <>
       {unavailable.length > 0 && (
         <Notice tone="warn">
-          Records of {count(unavailable.length, "partition")} without a leader are missing:{" "}
-          {listed(unavailable)}.
+          Records are missing, because there is no leader for {listed(unavailable)}.
         </Notice>
       )}
       <Omissions of={list} />
@@ -101,7 +101,9 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
       )}
       <div class="card-footer">
         <span role="status">
-          {count(records.length, "record")}
+          {records.length > 0 || (!error && !loading)
+            ? count(records.length, "record")
+            : "No records so far"}
           {filtered && ` of ${number(list.scanned)} scanned`}
           {filtered && list.remaining > 0 && `, up to ${number(list.remaining)} not searched yet`}
           {!done && param("sort") !== undefined && ", sorted among those loaded"}
@@ -224,10 +226,7 @@ function LiveView({ topic, selection, reload }: ViewProps): VNode {
       </div>
       {setback && <Notice tone="warn">The tail is waiting: {printable(setback.message)}</Notice>}
       {connected && unavailable.length > 0 && (
-        <Notice tone="warn">
-          Waiting for {count(unavailable.length, "partition")} without a leader:{" "}
-          {listed(unavailable)}.
-        </Notice>
+        <Notice tone="warn">Waiting for a leader of {listed(unavailable)}.</Notice>
       )}
       <Omissions of={tail} />
       {records.length > 0 ? (

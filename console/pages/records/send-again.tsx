@@ -42,9 +42,10 @@ export function SendAgain(props: Props): VNode {
   if (kind === "queue") return <SendBack {...props} />;
   if (kind === undefined) return <Produce topic={topic} original={record} onWritten={onWritten} />;
   const origin = headerOf(record, `${CONSUMER_PREFIX}topic`);
+  const partition = Number(headerOf(record, `${CONSUMER_PREFIX}partition`));
   const headers = record.headers.filter(({ key }) => !key.startsWith(CONSUMER_PREFIX));
   return (
-    <Produce topic={origin} original={{ ...record, headers }} onWritten={onWritten}>
+    <Produce topic={origin} original={{ ...record, headers, partition }} onWritten={onWritten}>
       <Notice tone="info">
         This is a dead letter from {printable(origin)}. The copy goes there without the error's
         headers, and the letter stays. Send a streams application's records back on its own page.

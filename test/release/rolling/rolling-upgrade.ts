@@ -82,7 +82,7 @@ export function testRollingUpgrade(release: Release): void {
     const changes = [{ key: "retention.ms", value: "3600000", operation: "set" as const }];
     await expect(
       upgraded.alterConfigs([{ type: "topic", name, changes }]),
-    ).resolves.toBeUndefined();
+    ).resolves.toEqual([{ changedKeys: ["retention.ms"], warnings: [] }]);
     await upgraded.deleteTopics([name]);
   }
 

@@ -58,7 +58,10 @@ beforeAll(async () => {
   producer = new Producer(cluster.clientOptions);
   await admin.createTopics([
     { name: "orders", partitions: 3 },
-    ...["typed", "spelt", "held", "foreign"].map((name) => ({ name, partitions: 1 })),
+    ...["typed", "named", "loose", "spelt", "held", "foreign"].map((name) => ({
+      name,
+      partitions: 1,
+    })),
   ]);
   // One key lies in several partitions, and timestamps are out of order.
   const rows = [
@@ -80,16 +83,24 @@ beforeAll(async () => {
   await Promise.all([register("name", '"string"'), register("pair", KEY_SCHEMA)]);
   const write = (keySubject: string, key: unknown) =>
     api(`POST /topics/typed/records?keySubject=${keySubject}`, { key, value: "v" });
+  for (const key of ["alice", "bob"]) {
+    await api("POST /topics/named/records?keySubject=name", { key, value: "v" });
+  }
+  await register("loose-key", '{"type":"object"}', "JSON");
+  for (const key of ['{"a":1.0,"b":20}', '{"b":2e1,"a":1}', '{"a":1.5,"b":20}']) {
+    await api("POST /topics/loose/records?keySubject=loose-key", `{"key":${key},"value":"v"}`);
+  }
   await write("name", "alice");
   await write("name", "bob");
   await write("pair", { shop: "eu", id: 7 });
   await write("pair", { shop: "eu", id: 8 });
   // Protobuf takes a number and camel case, and prints a string and the field's own name.
-  const message = 'syntax = "proto3"; message K { int64 id = 1; string order_id = 2; }';
+  const message =
+    'syntax = "proto3"; message V { int64 id = 1; string order_id = 2; string note = 3; } message K { int64 id = 1; string order_id = 2; }';
   await register("spelt-key", message, "PROTOBUF");
   for (const id of [42, 43]) {
     const record = { key: { id, orderId: "a" }, value: "v" };
-    await api("POST /topics/spelt/records?keySubject=spelt-key", record);
+    await api("POST /topics/spelt/records?keySubject=spelt-key&keyMessage=K", record);
   }
 });
 afterAll(async () => {
@@ -107,7 +118,8 @@ test.each<[string, Query, string]>([
   ["orders", { key: "alice", until: at(30), filter: "value.n > 3" }, "0-3 2-1"],
   ["orders", { key: BINARY.toString("base64"), keyEncoding: "base64" }, "1-1"],
   ["orders", { key: "" }, "1-2"],
-  ["typed", { key: "alice" }, "0-0"],
+  ["named", { key: "alice" }, "0-0"],
+  ["loose", { key: '{"a":1,"b":20}' }, "0-0 0-1"],
   ["typed", { key: '{ "id": 7, "shop": "eu" }' }, "0-2"],
   ["typed", { filter: 'key == "bob"' }, "0-1"],
 ])("in %s, %j finds %s", async (topic, query, places) => {
@@ -133,8 +145,10 @@ test("two reads that meet at a time print each record once", async () => {
 });
 
 test("a key that its schema refuses is no plain miss", async () => {
-  const { records, unchecked } = await read("spelt", { key: '{"id":"x"}' });
-  expect([records, unchecked?.reason]).toEqual([[], expect.stringContaining("does not fit")]);
+  for (const key of ['{"id":"x"}', "42", "{id:42}"]) {
+    const { records, unchecked } = await read("spelt", { key });
+    expect([records, unchecked?.reason]).toEqual([[], expect.stringContaining("does not fit")]);
+  }
 });
 
 test("a search says how far it has looked", async () => {

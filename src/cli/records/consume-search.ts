@@ -1,9 +1,10 @@
 /** `--key`, `--filter` and the two times of `ottla consume`. They select the same records as the HTTP API. */
 import type { Command } from "commander";
-import { framedPart } from "../../api/http/v1/records/framed-part.ts";
+import { framedPart, typeOf } from "../../api/http/v1/records/framed-part.ts";
 import { compileFilter } from "../../api/services/gateway/filters/filter-expression.ts";
 import {
   checkTimes,
+  type Decoded,
   matching,
   type Search,
   type SearchDecoder,
@@ -108,12 +109,21 @@ function lazyDecoder(options: SearchOptions, command: Command): SearchDecoder {
       opened ??= open();
       const decoder = await opened;
       const other = part === "key" ? { value: null } : { key: null };
-      const decoded =
-        decoder instanceof UsageError
-          ? framed.map(() => ({ error: decoder.message }))
-          : (await decoder.decode(framed.map((record) => ({ ...record, ...other })))).map(
-              (record) => record.decoded?.[part],
-            );
+      const decoded: Decoded[] = [];
+      if (decoder instanceof UsageError)
+        decoded.push(...framed.map(() => ({ error: decoder.message })));
+      else {
+        const all = await decoder.decode(framed.map((record) => ({ ...record, ...other })));
+        for (const [index, record] of framed.entries()) {
+          const { error, json } = all[index]?.decoded?.[part] ?? {};
+          const schema = json === undefined ? undefined : await decoder.schemaOf(record, part);
+          decoded.push({
+            json,
+            error,
+            type: schema && typeOf(framedPart(record, part)!, schema.type),
+          });
+        }
+      }
       let at = 0;
       return records.map((record) => (record === framed[at] ? decoded[at++] : undefined));
     },

@@ -155,12 +155,18 @@ export class RecordDecoder {
     return decoded;
   }
 
-  /** Encodes JSON by the schema of a decoded key, and decodes it again. */
+  /** The schema of a key or value that was decoded. */
+  schemaOf(record: PrintableRecord, field: Field): Promise<ParsedSchema> {
+    const { key } = framedOf(field, record[field] as Buffer, record.headers);
+    return this.#schema(key, `${record.topic}-${field}`, new Map());
+  }
+
+  /** Encodes JSON as the type of a decoded key, and decodes it again. */
   async respellKey(record: PrintableRecord, json: string): Promise<Decoding> {
-    const { key } = framedOf("key", record.key as Buffer, record.headers);
-    const schema = await this.#schema(key, `${record.topic}-key`, new Map());
+    const { key, payload: like } = framedOf("key", record.key as Buffer, record.headers);
+    const schema = await this.schemaOf(record, "key");
     try {
-      return { schema: key, json: schema.decodeJson(schema.encodeJson(json, {})) };
+      return { schema: key, json: schema.decodeJson(schema.encodeJson(json, { like })) };
     } catch (thrown) {
       if (!(thrown instanceof SchemaError)) throw thrown;
       return { error: thrown.message };

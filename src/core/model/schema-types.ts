@@ -74,6 +74,8 @@ export interface CheckOptions {
 export interface EncodeOptions {
   /** Protobuf only: the message's name. Default: the first message of the file. */
   readonly messageName?: string | undefined;
+  /** Protobuf only, in place of `messageName`: a payload of the same message. */
+  readonly like?: Uint8Array | undefined;
 }
 
 /**

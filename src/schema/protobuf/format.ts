@@ -51,7 +51,9 @@ export const PROTOBUF: Format<ProtobufSchema> = {
     function encode(value: unknown, options: EncodeOptions = {}): Uint8Array {
       // A message from Protobuf-ES's generated code names its own type.
       const generated = isMessage(value) ? value : undefined;
-      const { indexes, type } = findMessage(messages, options.messageName ?? generated?.$typeName);
+      const like = options.like && byIndexes.get(readMessageIndexes(options.like).indexes.join());
+      const name = like?.typeName ?? options.messageName ?? generated?.$typeName;
+      const { indexes, type } = findMessage(messages, name);
       const bytes = generated
         ? toBinary(type, generated)
         : writeFields(fromValue(type, value, registry));

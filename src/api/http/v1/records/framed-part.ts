@@ -1,6 +1,11 @@
 /** Tells which keys and values name a schema. */
 import type { RawRecord } from "../../../../client/index.ts";
-import { type Framed, SCHEMA_ID_HEADERS, unframe } from "../../../../schema/framing.ts";
+import {
+  type Framed,
+  readMessageIndexes,
+  SCHEMA_ID_HEADERS,
+  unframe,
+} from "../../../../schema/framing.ts";
 import type { Part } from "../../../services/gateway/filters/search.ts";
 
 /** Ids start at 1, so a small big-endian number is never taken for a frame. */
@@ -10,4 +15,10 @@ export function framedPart(record: RawRecord, part: Part): Framed | undefined {
   const header = record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part]);
   const framed = unframe(data, header?.value);
   return framed !== undefined && "id" in framed && framed.id < 1 ? undefined : framed;
+}
+
+/** Names the type of a payload that its schema has decoded. */
+export function typeOf(framed: Framed, schemaType: string | null): string {
+  const message = schemaType === "PROTOBUF" ? readMessageIndexes(framed.payload).indexes : [];
+  return ["id" in framed ? framed.id : framed.guid, ...message].join();
 }

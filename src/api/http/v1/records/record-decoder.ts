@@ -12,7 +12,7 @@ import type { Decoded, Part, SearchDecoder } from "../../../services/gateway/fil
 import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
 import type { RegistrySession } from "../../../services/registry/registry.ts";
 import type { RecordSchema } from "../subjects-contract.ts";
-import { framedPart } from "./framed-part.ts";
+import { framedPart, typeOf } from "./framed-part.ts";
 
 export type { Part };
 
@@ -103,10 +103,13 @@ export class RecordDecoder implements SearchDecoder {
   }
 
   async forSearch(records: readonly RawRecord[], part: Part): Promise<readonly Decoded[]> {
-    return (await this.decode(records, [part])).map(({ [part]: decoded }) => {
+    return (await this.decode(records, [part])).map(({ [part]: decoded }, index) => {
       if (decoded === undefined) return undefined;
       const { isTransient, json, schema } = decoded;
-      if (json !== undefined) return { json: json.toString(), schema: schema.id ?? undefined };
+      if (json !== undefined) {
+        const framed = framedPart(records[index] as RawRecord, part) as Framed;
+        return { json: json.toString(), type: typeOf(framed, schema.type) };
+      }
       if (!isTransient) return { error: String(schema.error) };
       const message = `the search cannot continue, because a ${part} cannot be decoded: ${schema.error}`;
       throw new OttlaError("LEADER_NOT_AVAILABLE", message, { field: "decode" });
@@ -120,7 +123,9 @@ export class RecordDecoder implements SearchDecoder {
     if (found === undefined) return { error: "the schema has been deleted" };
     const [source, { owner }] = [session.source(found), this.#options];
     try {
-      const encoded = (await worker.encode(source, [json], {}, owner))[0]!;
+      const encoded = (
+        await worker.encode(source, [json], { like: new Uint8Array(framed.payload) }, owner)
+      )[0]!;
       const decoded =
         "error" in encoded ? encoded : (await worker.decode(source, [encoded.value], owner))[0]!;
       return "error" in decoded ? { error: decoded.error.message } : { json: decoded.value };

@@ -3,7 +3,7 @@
  * partition and runs to the end of each: a producer may put any key into any partition, with any timestamp.
  */
 import { isDeepStrictEqual } from "node:util";
-import { parse } from "lossless-json";
+import { LosslessNumber, parse, splitNumber } from "lossless-json";
 import type { RawRecord } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { addUnchecked, type Unchecked } from "../../../../core/record/search-notes.ts";
@@ -29,14 +29,15 @@ export type Decoded =
   | {
       readonly json?: string | undefined;
       readonly error?: string | undefined;
-      readonly schema?: number | string | undefined;
+      /** With `json`: the schema, and in Protobuf the message. */
+      readonly type?: string | undefined;
     }
   | undefined;
 
 export interface SearchDecoder {
   /** Rejects if another attempt may succeed, as when the registry does not answer. */
   forSearch(records: readonly RawRecord[], part: Part): Promise<readonly Decoded[]>;
-  /** Encodes JSON by the schema of a decoded key, and decodes it again. */
+  /** Encodes JSON as the type of a decoded key, and decodes it again. */
   respellKey(record: RawRecord, json: string): Promise<Decoded>;
 }
 
@@ -137,24 +138,25 @@ async function byKey(
     key?.length === bytes.length && key.equals(bytes);
   if (typeof wanted !== "string") return records.map(isStored);
   const decoded = await decoder?.forSearch(records, "key");
-  // A schema takes several spellings of a value, and prints one of them.
-  const spellings = new Map<unknown, Decoded>();
+  // A schema takes several spellings of a value, so the key is read back from each type that occurs.
+  const sought = new Map<
+    unknown,
+    { readonly value: unknown; readonly error: string | undefined }
+  >();
   for (const [index, each] of decoded?.entries() ?? []) {
-    if (each?.json === undefined || spellings.has(each.schema)) continue;
-    spellings.set(each.schema, await decoder?.respellKey(records[index] as RawRecord, wanted));
+    if (each?.json === undefined || sought.has(each.type)) continue;
+    const spelt = await decoder?.respellKey(records[index] as RawRecord, wanted);
+    sought.set(each.type, { value: comparable(spelt?.json ?? wanted), error: spelt?.error });
   }
-  // An object matches whatever its spacing and the order of its fields.
-  const structure = structureOf(wanted);
   return records.map((record, index) => {
     if (isStored(record)) return true;
-    const { error, json, schema } = decoded?.[index] ?? {};
+    const { error, json, type } = decoded?.[index] ?? {};
     if (json === undefined) return error === undefined ? false : undecodable("key", error);
-    const spelling = spellings.get(schema);
-    if (json === wanted || json === spelling?.json || keyText(json) === wanted) return true;
-    if (structure === undefined) return false;
-    if (isDeepStrictEqual(structureOf(json), structure)) return true;
-    const isMisfit = spelling?.error !== undefined && json.startsWith("{");
-    return isMisfit && `the key that is sought does not fit its schema: ${spelling.error}`;
+    const { error: misfit, value } = sought.get(type) ?? {};
+    if (keyText(json) === wanted || isDeepStrictEqual(comparable(json), value)) return true;
+    // A string is sought without its quotes, which is no JSON.
+    if (misfit === undefined || json.startsWith('"')) return false;
+    return `the key that is sought does not fit its schema: ${misfit}`;
   });
 }
 
@@ -193,10 +195,14 @@ function keyText(json: string): string {
   return json.startsWith('"') ? (JSON.parse(json) as string) : json;
 }
 
-function structureOf(text: string): unknown {
+/** A value in which neither the order of fields nor the form of a number counts. */
+function comparable(json: string): unknown {
   try {
-    return /^\s*[[{]/.test(text) ? parse(text) : undefined;
+    return parse(json, null, (text) => {
+      const { digits, exponent, sign } = splitNumber(text);
+      return new LosslessNumber(digits === "0" ? "0" : `${sign}0.${digits}e${exponent + 1}`);
+    });
   } catch {
-    return undefined;
+    return Symbol("equal to nothing");
   }
 }

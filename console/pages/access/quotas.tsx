@@ -1,6 +1,7 @@
 /** The rate limits of users, client ids and addresses. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { measureOf, parseQuantity } from "../../../src/core/base/quantities.ts";
 import { quotaMistake, unambiguous } from "../../../src/core/security/ineffective.ts";
 import { isEnforced } from "../../../src/core/security/quota/entity.ts";
 import { send } from "../../lib/api.ts";
@@ -11,7 +12,7 @@ import { done, nothingToDo, type Result } from "../../lib/results.ts";
 import { param } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/fields.tsx";
-import { Badge } from "../../ui/status.tsx";
+import { Badge, Notice } from "../../ui/status.tsx";
 import type { Column } from "../../ui/table.tsx";
 import { actionColumn, type Changed, Details, itemToDelete, List, type Quota } from "./list.tsx";
 
@@ -138,7 +139,8 @@ function SetQuota(): VNode {
     controller_mutation_rate: mutations,
   })
     .filter(([, text]) => text !== "")
-    .map(([key, text]) => [key, Number(text)] as const);
+    .map(([key, text]) => [key, Number(parseQuantity(text, measureOf(key)))] as const);
+  const isBad = rates.some(([, value]) => !(value > 0));
   async function run(): Promise<Result> {
     const { changed } = await send<Changed>("PATCH", "/quotas", {
       entity,
@@ -152,7 +154,7 @@ function SetQuota(): VNode {
     <ActionDialog
       title="Set a quota"
       action="Set quota"
-      disabled={rates.length === 0 || partsOf(entity).length === 0}
+      disabled={rates.length === 0 || isBad || partsOf(entity).length === 0}
       command={ottla(
         "quota set",
         rates.map((each) => each.join("=")),
@@ -163,8 +165,18 @@ function SetQuota(): VNode {
       <div class="field-grid">
         <TextField label="User" value={user} onChange={setUser} />
         <TextField label="Client id" value={clientId} onChange={setClientId} />
-        <TextField label="Produce bytes per second" min={1} value={produce} onChange={setProduce} />
-        <TextField label="Fetch bytes per second" min={1} value={fetch} onChange={setFetch} />
+        <TextField
+          label="Produce bytes per second"
+          placeholder="10MiB"
+          value={produce}
+          onChange={setProduce}
+        />
+        <TextField
+          label="Fetch bytes per second"
+          placeholder="10MiB"
+          value={fetch}
+          onChange={setFetch}
+        />
         <TextField
           label="Partition changes per second"
           min={1}
@@ -172,6 +184,11 @@ function SetQuota(): VNode {
           onChange={setMutations}
         />
       </div>
+      {isBad && (
+        <Notice tone="warn">
+          Write a rate as a whole number above 0. Bytes can have a unit, such as 10MiB.
+        </Notice>
+      )}
       <p class="soft small">
         Give a user, a client id or both. * sets the default for those without a quota of their own.
       </p>

@@ -28,6 +28,7 @@ export interface Verdict {
 
 interface Stored {
   readonly acls: Acls;
+  readonly topicIds: Pick<ReadonlyMap<string, unknown>, "keys">;
   readonly scramCredentials: ScramCredentials;
   readonly clientQuotas: ClientQuotas;
 }
@@ -39,23 +40,34 @@ function verdict(found: Mistake | undefined, isStored: boolean, warnings: string
 }
 
 export function aclVerdict(acl: AclBinding, stored: Stored, facts: AccessFacts): Verdict {
-  const warnings = [...aclWarnings(acl, facts), ...caseWarnings(acl.principal, stored, facts)];
+  const warnings = [
+    ...aclWarnings(acl, facts),
+    ...caseWarnings("user", /^User:(.+)$/s.exec(acl.principal)?.[1], usersOf(stored, facts)),
+    ...(acl.permission === "deny" && acl.resourceType === "topic"
+      ? caseWarnings("topic", acl.resourceName, [...stored.topicIds.keys()])
+      : []),
+  ];
   return verdict(aclMistake(acl, facts), stored.acls.has(aclKey(acl)), warnings);
 }
 
-/** A certificate or a token may have the name as it is written, so this is no mistake. */
-function caseWarnings(principal: string, stored: Stored, facts: AccessFacts): string[] {
-  const name = /^User:(.+)$/s.exec(principal)?.[1];
-  if (name === undefined || stored.scramCredentials.has(name) || facts.staticUsers.has(name))
-    return [];
+/** A certificate, a token or a later topic may have the name as it is written, so this is no mistake. */
+function caseWarnings(
+  noun: "user" | "topic",
+  name: string | null | undefined,
+  known: readonly string[],
+): string[] {
+  if (typeof name !== "string" || known.includes(name)) return [];
   const lower = name.toLowerCase();
-  const meant = [...stored.scramCredentials.keys(), ...facts.staticUsers].find(
-    (user) => user.toLowerCase() === lower,
-  );
+  const meant = known.find((each) => each.toLowerCase() === lower);
   return meant === undefined
     ? []
-    : [`${principal} does not match the user ${meant}, because case matters`];
+    : [`${name} does not match the ${noun} ${meant}, because case matters`];
 }
+
+const usersOf = (stored: Stored, facts: AccessFacts): string[] => [
+  ...stored.scramCredentials.keys(),
+  ...facts.staticUsers,
+];
 
 /** For setting the user's password. */
 export function userVerdict(name: string, stored: Stored, facts: AccessFacts): Verdict {
@@ -81,5 +93,8 @@ export function quotaVerdict(
   facts: AccessFacts,
 ): Verdict {
   const found = keys.length === 0 ? undefined : quotaMistake(entity, facts);
-  return verdict(found, stored.clientQuotas.has(quotaEntityKey(entity)), unenforcedWarnings(keys));
+  return verdict(found, stored.clientQuotas.has(quotaEntityKey(entity)), [
+    ...unenforcedWarnings(keys),
+    ...caseWarnings("user", entity.user, usersOf(stored, facts)),
+  ]);
 }

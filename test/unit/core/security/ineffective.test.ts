@@ -34,9 +34,15 @@ const ofAcl = (acl: Partial<AclBinding>, facts: Partial<AccessFacts> = {}) =>
 
 it("warns of a principal that differs from a user only in case", () => {
   expect(ofAcl({ principal: "User:Legacy" }).warnings).toEqual([
-    "User:Legacy does not match the user legacy, because case matters",
+    "Legacy does not match the user legacy, because case matters",
   ]);
   expect(ofAcl({ principal: "User:legacy" })).toEqual(ACCEPTED);
+  const image = { ...EMPTY_IMAGE, topicIds: new Map([["Orders", "id"]]) };
+  expect(aclVerdict(DENY, image, FACTS).warnings).toEqual([
+    expect.stringContaining("topic Orders"),
+  ]);
+  const quota = quotaVerdict({ user: "LEGACY" }, ["producer_byte_rate"], image, FACTS);
+  expect(quota.warnings).toEqual([expect.stringContaining("user legacy")]);
 });
 
 it.each<[Partial<AclBinding>, string]>([

@@ -654,7 +654,12 @@ describe("jobs", () => {
     const byCommand = await pending();
     expect(byCommand[2]).toMatchObject({ scheduleId: id, timeZone: "Europe/Berlin" });
     await submit("Schedule");
-    expect(await pending()).toEqual(byCommand);
+    const replaced = {
+      ...byCommand[2],
+      revision: expect.not.stringMatching(byCommand[2].revision),
+    };
+    expect(await pending()).toEqual(byCommand.with(2, replaced));
+    await page.reload();
     await link(`Cancel ${id}`).waitFor();
     await expectAccessible();
     await link(`Cancel ${id}`).click();

@@ -307,11 +307,11 @@ it("sends a copy to the original's partition, wherever its producer put the key"
   }
 });
 
-it("asks before it imports records without their topic's schema", async () => {
+it("asks before it imports records whose schema id is another cluster's", async () => {
   await admin.createTopics([{ name: "typed", partitions: 1 }]);
   await registry.register("typed-value", { schemaType: "AVRO", schema: '"int"' });
   await openAs("topics/typed?dialog=import");
-  const buffer = Buffer.from('{"value":"7"}\n');
+  const buffer = Buffer.from('{"value":{"base64":"AAAAJw8O"}}\n');
   await field("File").setInputFiles({ name: "plain.jsonl", mimeType: "text/plain", buffer });
   await press("Import");
   await warns("is not encoded with the subject typed-value");
@@ -348,4 +348,17 @@ it("lets only one of two tabs write a file that both have checked", async () => 
   expect(results.filter((text) => text?.startsWith("Imported"))).toHaveLength(1);
   expect(await stored("twice")).toHaveLength(2);
   page = own;
+});
+
+it("keeps the partitions of an export that returns to its own topic", async () => {
+  await admin.createTopics([{ name: "home", partitions: 2 }]);
+  const lines = [0, 1].map((partition) =>
+    JSON.stringify({ topic: "home", partition, key: "k", value: "v" }),
+  );
+  await openAs("topics/home?dialog=import");
+  const buffer = Buffer.from(lines.join("\n"));
+  await field("File").setInputFiles({ name: "home.ndjson", mimeType: "text/plain", buffer });
+  await press("Import");
+  await shows("Imported 2 records.");
+  expect((await stored("home")).map(({ partition }) => partition).sort()).toEqual([0, 1]);
 });

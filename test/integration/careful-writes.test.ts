@@ -257,15 +257,19 @@ test("after an outage, a part is repeated exactly, and a silent registry is no m
   await admin.createTopics([{ name: "outage", partitions: 3, replicationFactor: 3 }]);
   const records = numbered(0, 100);
   const { cursor } = (await post("outage/import/check", records)).json;
-  const write = () => post(`outage/import?cursor=${cursor}`, records);
-  await Promise.all([2, 3].map((id) => cluster.killBroker(id)));
+  // The registry's leader would still answer, so another broker is left.
+  const [schemas] = await admin.describeTopics(["_schemas"]);
+  const survivor = (schemas.partitions[0].leader % 3) + 1;
+  const others = [1, 2, 3].filter((id) => id !== survivor);
+  const write = () => post(`outage/import?cursor=${cursor}`, records, survivor);
+  await Promise.all(others.map((id) => cluster.killBroker(id)));
   expect((await write()).status).toBeGreaterThanOrEqual(500);
   await expect(admin.listSchedules({ timeoutMs: 5_000 })).rejects.toThrow(
     /^some scheduled records are unavailable/,
   );
-  const careful = await api("POST /topics/outage/records?careful=true", { value: "plain" });
+  const careful = await post("outage/records?careful=true", [{ value: "plain" }], survivor);
   expect(careful.json.error.message).toContain("the schema registry does not answer");
-  await Promise.all([2, 3].map((id) => cluster.startBroker(id)));
+  await Promise.all(others.map((id) => cluster.startBroker(id)));
   await expect.poll(async () => (await write()).status, { timeout: 60_000 }).toBe(200);
   await expect.poll(() => stored("outage"), { timeout: 60_000 }).toEqual(records);
 }, 180_000);

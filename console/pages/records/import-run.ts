@@ -84,7 +84,12 @@ async function write(
     const isOpen = hasWritten(progress) && progress.linesCount < lines.length;
     if (isOwner()) setProgress(topic.id, isOpen ? progress : undefined);
   };
+  const overtaken = (): Result => {
+    const message = `${TAKEN_OVER} This one has stopped after ${count(progress.recordsCount, "record")}. Check that one before you import again.`;
+    return progress === start ? refused(message) : partlyDone(message);
+  };
   const stopped = (reason: string): Result => {
+    if (!isOwner()) return overtaken();
     store();
     if (!hasWritten(progress)) return refused(`Nothing was imported. ${reason}`);
     const written = `${number(progress.recordsCount)} of ${count(total, "record")}`;
@@ -94,10 +99,7 @@ async function write(
     );
   };
   while (progress.linesCount < lines.length) {
-    if (!isOwner()) {
-      const message = `${TAKEN_OVER} This one has stopped after ${count(progress.recordsCount, "record")}.`;
-      return progress === start ? refused(message) : partlyDone(message);
-    }
+    if (!isOwner()) return overtaken();
     if (closed.aborted) return stopped("Its dialog was closed.");
     run.onStatus(`${number(progress.recordsCount)} of ${count(total, "record")} written`);
     const from = progress.linesCount;

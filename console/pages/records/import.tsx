@@ -15,6 +15,8 @@ import { MAX_FILE_BYTES, useClosed } from "./transfer.ts";
 
 /** The default of `producer.id.expiration.ms`. */
 const KNOWN_MS = 86_400_000;
+/** A line of an export starts with its topic. */
+const HEAD_BYTES = 1024;
 const INPUTS = [
   ["json", "A record, as exported"],
   ["lines", "The value of a record"],
@@ -31,6 +33,16 @@ export function Import({ topic, onWritten }: { topic: Topic; onWritten: () => vo
   const continues = stopped !== undefined && !startsAnew;
   const { input, keepPartitions } = continues ? stopped : chosen;
   const json = input === "json";
+  // Records that return to their own topic must follow their keys, however those were hashed.
+  async function choose(picked: File | undefined): Promise<void> {
+    const start = await picked
+      ?.slice(0, HEAD_BYTES)
+      .text()
+      .catch(() => "");
+    const isOwn = /"topic"\s*:\s*"([^"]*)"/.exec(start ?? "")?.[1] === topic.name;
+    if (isOwn) setChosen((old) => ({ ...old, keepPartitions: true }));
+    setFile(picked);
+  }
   const asked = useRef<File>(undefined);
   async function run(confirm: boolean): Promise<Result> {
     // A confirmation covers only the file that the broker has asked about.
@@ -84,7 +96,7 @@ export function Import({ topic, onWritten }: { topic: Topic; onWritten: () => vo
           id={id}
           class="file"
           type="file"
-          onChange={(event) => setFile(event.currentTarget.files?.[0])}
+          onChange={(event) => void choose(event.currentTarget.files?.[0])}
         />
       </Field>
       {stopped && (

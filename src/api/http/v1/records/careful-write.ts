@@ -7,7 +7,7 @@ import {
   refuseDoubts,
 } from "../../../../core/model/write-doubts.ts";
 import { latestOf, resolveAlias } from "../../../../core/registry/queries.ts";
-import { SCHEMA_ID_HEADERS, unframe } from "../../../../schema/framing.ts";
+import { type Framed, SCHEMA_ID_HEADERS, unframe } from "../../../../schema/framing.ts";
 import type { Gateway } from "../../../services/gateway/gateway.ts";
 import type { PlainRecord, ProduceRequest } from "../../../services/gateway/produce.ts";
 import type { Exchange } from "../../exchange.ts";
@@ -43,32 +43,41 @@ export async function schemaDoubts(
   topic: string,
   records: readonly PlainRecord[],
 ): Promise<readonly (string | undefined)[]> {
-  const parts = (["key", "value"] as const).filter((part) =>
-    records.some((record) => lacksSchema(record, part)),
-  );
-  if (parts.length === 0 || !exchange.context.names.includes("registry")) return [];
+  if (!exchange.context.names.includes("registry")) return [];
+  const parts = (["key", "value"] as const)
+    .map((part) => ({
+      part,
+      frames: records.flatMap((record) => (record[part] === null ? [] : [frameOf(record, part)])),
+    }))
+    .filter(({ frames }) => frames.length > 0);
+  if (parts.length === 0) return [];
   const { session } = await openRegistry(exchange);
   const state = await session.current().catch(() => undefined);
   if (state === undefined) {
     return [
-      `the schema registry does not answer, so it is unknown whether ${topic} needs a schema, and the record has none`,
+      `the schema registry does not answer, so it is unknown whether the record has the schema that ${topic} needs`,
     ];
   }
-  return parts.map((part) => {
+  return parts.map(({ frames, part }) => {
     const subject = `${topic}-${part}`;
     // The answer must not reveal whether a hidden subject exists.
     if (!session.rights.lists(subject)) {
+      if (!frames.includes(undefined)) return undefined;
       return `you may not see whether the subject ${subject} exists, and the ${part} has no schema`;
     }
-    if (latestOf(state, resolveAlias(state, subject)) === undefined) return undefined;
+    const name = resolveAlias(state, subject);
+    if (latestOf(state, name) === undefined) return undefined;
+    // The ids in another cluster's records mean other schemas, or none.
+    const own = new Set(state.versionsOf(name).flatMap(({ guid, id }) => [id, guid]));
+    if (frames.every((each) => each && own.has("id" in each ? each.id : each.guid)))
+      return undefined;
     return `the ${part} is not encoded with the subject ${subject}, so consumers that expect its schema will fail`;
   });
 }
 
-function lacksSchema(record: PlainRecord, part: Part): boolean {
-  const data = record[part];
-  if (data === null || record.headers?.some(({ key }) => key === SCHEMA_ID_HEADERS[part])) {
-    return false;
-  }
-  return unframe(typeof data === "string" ? utf8(data.slice(0, 32)) : data) === undefined;
+function frameOf(record: PlainRecord, part: Part): Framed | undefined {
+  const bytesOf = (data: string | Uint8Array) =>
+    typeof data === "string" ? utf8(data.slice(0, 32)) : data;
+  const header = record.headers?.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value;
+  return unframe(bytesOf(record[part] ?? ""), header == null ? undefined : bytesOf(header));
 }

@@ -11,7 +11,7 @@ import { href, navigate } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
 import { Card } from "../../ui/layout.tsx";
-import { Loading } from "../../ui/states.tsx";
+import { Loaded, Loading } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { asSentence, confirmPreview } from "./confirm-preview.ts";
@@ -176,17 +176,19 @@ export function DeleteGroup({ group }: { group: Group }): VNode {
   const { groupId } = group;
   const [typed, setTyped] = useState("");
   // The page goes on refreshing, and must not change what the user is about to confirm.
-  const [shown, setShown] = useState(group);
+  const target = idPath("groups", groupId);
+  const resource = useResource(target, (signal) => get<Group>(target, {}, signal), {
+    everyMs: Infinity,
+  });
+  const shown = resource.value;
   async function run(): Promise<Result> {
-    const target = idPath("groups", groupId);
     try {
       await send(
         "DELETE",
-        `${target}${target.includes("?") ? "&" : "?"}revision=${shown.revision}`,
+        `${target}${target.includes("?") ? "&" : "?"}revision=${shown?.revision}`,
       );
     } catch (thrown) {
       if ((thrown as RequestError).code !== "PREVIEW_OUTDATED") throw thrown;
-      setShown(await get<Group>(target));
       return refused("The group has changed, so it was not deleted. Check what it loses now.");
     }
     return done(`Deleted group ${shownId(groupId)}.`);
@@ -196,13 +198,17 @@ export function DeleteGroup({ group }: { group: Group }): VNode {
       title={`Delete ${shownId(groupId)}`}
       action="Delete group"
       danger
-      disabled={typed !== shownId(groupId) || group.members.length > 0}
+      disabled={shown === undefined || typed !== shownId(groupId) || group.members.length > 0}
       command={ottla("group delete", [groupId])}
       run={run}
       onDone={() => navigate(href(["groups"]), { replace: true })}
     >
       <HasMembers group={group} />
-      <Notice tone="bad">{printable(shown.deletionLoss)} This cannot be undone.</Notice>
+      <Loaded resource={resource}>
+        {({ deletionLoss }) => (
+          <Notice tone="bad">{printable(deletionLoss)} This cannot be undone.</Notice>
+        )}
+      </Loaded>
       <TextField label="Type the group's id to confirm" value={typed} onChange={setTyped} />
     </ActionDialog>
   );

@@ -80,9 +80,9 @@ export function testRollingUpgrade(release: Release): void {
     const name = "led-by-release";
     await upgraded.createTopics([{ name, assignment: [[2]] }]);
     const changes = [{ key: "retention.ms", value: "3600000", operation: "set" as const }];
-    await expect(
-      upgraded.alterConfigs([{ type: "topic", name, changes }]),
-    ).resolves.toEqual([{ changedKeys: ["retention.ms"], warnings: [] }]);
+    await expect(upgraded.alterConfigs([{ type: "topic", name, changes }])).resolves.toEqual([
+      { changedKeys: ["retention.ms"], warnings: [] },
+    ]);
     await upgraded.deleteTopics([name]);
   }
 

@@ -2,7 +2,7 @@
 import { settle } from "./peers/programs.ts";
 import type { Figure } from "./report.ts";
 
-/** A name, and a function that measures a rate in MB/s. */
+/** A name, and a function that measures: for `inTurn`, a rate in MB/s. */
 export type Side = readonly [name: string, measure: () => Promise<number>];
 
 /** Every second round is reversed, so that a steady drift of the machine cancels out. */

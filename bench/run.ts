@@ -9,6 +9,7 @@ import { type ComparisonFlags, isComparison, runComparison } from "./peers/comma
 import { PEERS } from "./peers/compare.ts";
 import { PAIRED_ROWS } from "./peers/rows.ts";
 import { type Figure, jsonOf, tableOf } from "./report.ts";
+import { sweepRows } from "./sweep/sweep.ts";
 import { aborts } from "./workloads/aborts.ts";
 import { aged } from "./workloads/aged.ts";
 import { applyCheck } from "./workloads/apply.ts";
@@ -67,12 +68,14 @@ interface Options extends ComparisonFlags {
   readonly pending: string;
 }
 
+const sweep = await sweepRows();
+
 const program = new Command("bench")
   .description("Measure Ottla on this machine.")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds json-service http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds json-service http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; sweep, or its parts: ${Object.keys(sweep).join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -108,7 +111,7 @@ const program = new Command("bench")
   .option("--ottla <host:port>", "with --peers: use a running Ottla cluster")
   .option(
     "--scale <share>",
-    "with rows, cores, remote, large or network-*: fraction of the full load; below 1 is a trial run",
+    "with rows, sweep, cores, remote, large or network-*: fraction of the full load; below 1 is a trial run",
     "1",
   )
   .option("--svg <file>", "with --peers: also write a chart to this file")
@@ -189,11 +192,13 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   large: () => large(runs, 40 * Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),
   ...Object.fromEntries(NETWORK_WORKLOADS.map((name) => [name, () => acrossHosts(name, sizing)])),
+  ...Object.fromEntries(Object.entries(sweep).map(([name, row]) => [name, () => row(sizing)])),
 };
 
 // These run only when they are named, because they need 50 GB of disk, a baseline, or namespaces.
 const onRequest: readonly string[] = ["large", "sdk-builds", "json-service", ...NETWORK_WORKLOADS];
-const chosen = options.only ?? Object.keys(workloads).filter((name) => !onRequest.includes(name));
+const named = options.only?.flatMap((name) => (name === "sweep" ? Object.keys(sweep) : name));
+const chosen = named ?? Object.keys(workloads).filter((name) => !onRequest.includes(name));
 const figures: Figure[] = [];
 for (const name of chosen) {
   const workload = workloads[name];

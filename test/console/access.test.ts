@@ -89,8 +89,12 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
 
   await follow("Quotas");
   await follow("Set quota");
-  await fill({ User: "*", "Produce bytes per second": "1048576" });
+  await fill({ User: "*", "Produce bytes per second": "1MiB" });
   await press("Set quota");
+  await page.getByRole("link", { name: "Remove the quotas of default user" }).waitFor();
+  expect(await admin.describeClientQuotas()).toMatchObject([
+    { values: { producer_byte_rate: 1_048_576 } },
+  ]);
   await follow("Remove the quotas of default user");
   await press("Remove quotas");
   await shows("No quotas yet");
@@ -107,7 +111,8 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
   await shows("1 of 9");
   await picture("limits");
   await follow("Show 1");
-  await shows("allows a retention of at most 1d");
+  // The warning on the page has the same words.
+  await page.getByRole("dialog").getByText("allows a retention of at most 1d").waitFor();
   await picture("violations");
   await page.keyboard.press("Escape");
   await follow('Edit the limit for "ord"');

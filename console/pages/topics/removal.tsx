@@ -36,14 +36,14 @@ function useRemoval(shown: Losses | undefined): Removal {
   const [isInUse, setIsInUse] = useState(false);
   const [acceptsMore, setAcceptsMore] = useState(false);
   async function remove(target: string, query: Query = {}): Promise<void> {
-    const { checksum, id } = shown!;
+    const { revision, id } = shown!;
     try {
       await send(
         "DELETE",
-        target + queryString({ ...query, id, checksum: !acceptsMore && checksum }),
+        target + queryString({ ...query, id, revision: !acceptsMore && revision }),
       );
     } catch (thrown) {
-      if ((thrown as RequestError).field === "checksum") setIsInUse(true);
+      if ((thrown as RequestError).field === "revision") setIsInUse(true);
       throw thrown;
     }
   }

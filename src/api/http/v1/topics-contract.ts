@@ -38,7 +38,7 @@ const shownId = z
   .min(1)
   .max(64)
   .describe("Refuses a topic with another id as PREVIEW_OUTDATED");
-const shownChecksum = z
+const shownRevision = z
   .string()
   .max(64)
   .describe("Of a preview. If the losses have changed, the answer is PREVIEW_OUTDATED");
@@ -102,7 +102,7 @@ export type RetentionHold = z.infer<typeof RetentionHold>;
 export const EndHoldQuery = z.strictObject({
   groupId: z.string().min(1),
   id: shownId.optional(),
-  checksum: shownChecksum.optional(),
+  revision: shownRevision.optional(),
 });
 
 /** `DELETE /api/v1/topics/{topic}` */
@@ -124,7 +124,7 @@ const ends = z.array(
 
 export const Losses = z.object({
   id: z.string(),
-  checksum: z.string().describe("For a request that applies only to these losses"),
+  revision: z.string().describe("For a request that applies only to these losses"),
   partitions: ends,
   losses: z.array(
     z.object({

@@ -26,7 +26,7 @@ export interface LossPreview {
   readonly partitions: readonly { readonly partition: number; readonly before: number | null }[];
   readonly losses: readonly Loss[];
   /** Of the partitions and the losses. */
-  readonly checksum: string;
+  readonly revision: string;
 }
 
 export type Removal =
@@ -72,8 +72,8 @@ export async function previewLoss(
     before: usageOf(topic.name, partition).highWatermark,
   }));
   const losses = parts.flat();
-  const checksum = (murmur2(utf8(JSON.stringify([partitions, losses]))) >>> 0).toString(16);
-  return { id: topic.id, partitions, losses, checksum };
+  const revision = (murmur2(utf8(JSON.stringify([partitions, losses]))) >>> 0).toString(16);
+  return { id: topic.id, partitions, losses, revision };
 }
 
 /** A name can be used again, and an id cannot. */
@@ -90,10 +90,10 @@ export function replacedError(name: string, shownId: string): OttlaError {
 }
 
 /** Any change outdates a preview. To delete a topic that is in use, a request names only its id. */
-export function requireShown({ checksum }: LossPreview, shown: string): void {
-  if (checksum === shown) return;
+export function requireShown({ revision }: LossPreview, shown: string): void {
+  if (revision === shown) return;
   const message = "what would be lost has changed since it was shown, so nothing was changed";
-  throw new OttlaError("PREVIEW_OUTDATED", message, { field: "checksum" });
+  throw new OttlaError("PREVIEW_OUTDATED", message, { field: "revision" });
 }
 
 function ofRecords({ deletesTopic, topic, usageOf }: Subject): Loss[] {

@@ -60,7 +60,7 @@ export const TOPIC_DELETION_ROUTES: readonly Route[] = [
     handle: async (call) => {
       const { exchange, gateway, query } = call;
       const topic = await shownTopic(call, query.id);
-      await checkShown(call, topic, { of: "topic" }, query.checksum);
+      await checkShown(call, topic, { of: "topic" }, query.revision);
       const { id, name } = topic;
       await gateway
         .withLocalAdmin(exchange.caller, (admin) =>
@@ -81,9 +81,9 @@ export const TOPIC_DELETION_ROUTES: readonly Route[] = [
     query: EndHoldQuery,
     handle: async (call) => {
       const { exchange, gateway } = call;
-      const { checksum, groupId, id } = call.query;
+      const { revision, groupId, id } = call.query;
       const topic = await shownTopic(call, id);
-      await checkShown(call, topic, { of: "hold", groupId }, checksum);
+      await checkShown(call, topic, { of: "hold", groupId }, revision);
       await gateway.withLocalAdmin(exchange.caller, (admin) =>
         admin.endRetentionHold(topic.name, groupId),
       );

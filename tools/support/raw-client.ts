@@ -124,6 +124,7 @@ export class RawClient {
           },
         ],
         stop: [],
+        limits: [],
         creditBytes: 1_048_576,
         readCommitted: false,
       });

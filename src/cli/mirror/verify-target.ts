@@ -50,7 +50,7 @@ export function targetSide(cluster: ClusterClient, { name: topic, topicId }: Tar
           fetchOnce(
             cluster,
             connection,
-            { start, stop: [], creditBytes: CREDIT_BYTES, readCommitted },
+            { start, stop: [], limits: [], creditBytes: CREDIT_BYTES, readCommitted },
             call,
           );
         const first = await fetch(true);
@@ -79,7 +79,13 @@ export async function readUncommitted(
   offset: Offset,
 ): Promise<Batch[]> {
   const start = [{ ...FETCH_START, topic, topicId, partition, offset }];
-  const request = { start, stop: [], creditBytes: CREDIT_BYTES, readCommitted: false };
+  const request = {
+    start,
+    stop: [],
+    limits: [],
+    creditBytes: CREDIT_BYTES,
+    readCommitted: false,
+  };
   const send = async (connection: Connection, _: unknown, call: CallOptions) => {
     const { batches, error, leader } = await fetchOnce(cluster, connection, request, call);
     return [{ topic, partition, error, leader, batches }];

@@ -27,7 +27,7 @@ export class FetchStream {
   }
 
   send(request: FetchRequestEffect, maxBytes: number, readCommitted: boolean): void {
-    const { creditBytes, start, stop } = request;
+    const { creditBytes, limits, start, stop } = request;
     this.#stream.send({
       start: start.map((each) => ({
         handle: each.handle,
@@ -42,6 +42,7 @@ export class FetchStream {
       })),
       stop,
       creditBytes,
+      limits,
       readCommitted,
     });
   }

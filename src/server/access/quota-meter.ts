@@ -124,6 +124,7 @@ export class QuotaMeter {
       start: (partition) => stream.start(partition),
       stop: (handle) => stream.stop(handle),
       credit: (bytes) => stream.credit(bytes),
+      limit: (handle, totalBytes) => stream.limit(handle, totalBytes),
       revoke: (refusalOf) => stream.revoke(refusalOf),
       close: () => {
         isClosed = true;

@@ -1,5 +1,7 @@
 /** Several partitions at once in a group: what is committed, what a rebalance waits for, and how long. */
 import { expect, it } from "vitest";
+import { bytesOut } from "../../../bench/sweep/costs.ts";
+import { writeBacklog } from "../../../bench/sweep/orders.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import {
   fill,
@@ -9,7 +11,7 @@ import {
   textConsumer,
   Worker,
 } from "../../support/consume.ts";
-import { admin, bootstrapServers, producer } from "./cluster.ts";
+import { admin, bootstrapServers, cluster, producer } from "./cluster.ts";
 
 /** A handler that stands still at one message until it is let go. */
 class Gate {
@@ -141,4 +143,21 @@ it("closing waits for the handlers, and commits what they did", async () => {
   expect(gate.seen.messages).toHaveLength(12);
   const committed = await admin.listGroupOffsets("closing");
   expect(committed.map(({ offset }) => offset)).toEqual([4, 4, 4]);
+});
+
+it.each([
+  ["once-by-key", { orderBy: "key", concurrency: 64 }],
+  ["once-by-partition", { partitionsConsumedConcurrently: 8 }],
+] as const)("fetches each record of a backlog once: %s", async (topic, mode) => {
+  const count = 20_000;
+  const storedBytes = await writeBacklog(cluster, { topic, partitions: 6, count, lanes: 2 });
+  await using consumer = textConsumer({ bootstrapServers, groupId: topic, fetchMaxBytes: 1 << 20 });
+  await consumer.subscribe({ topics: [topic] });
+  let handledCount = 0;
+  const eachMessage = async () => void handledCount++;
+  const running = consumer.run({ ...mode, eachMessage, onError: noFailure });
+  await eventually("all is handled", () => handledCount === count);
+  expect((await bytesOut(cluster, topic)) / storedBytes).toBeCloseTo(1, 1);
+  await consumer.close();
+  await running;
 });

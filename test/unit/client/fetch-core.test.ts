@@ -197,6 +197,7 @@ describe("what is delivered", () => {
 describe("credit", () => {
   it("comes back as batches are taken, in quarters of the window", () => {
     const bench = new Bench();
+    bench.core.setConcurrency(1);
     const handle = bench.start(0);
     for (let at = 0; at < 8; at++) bench.fetched(handle, batch(at, 1, 400));
     const size = batch(0, 1, 400).length;
@@ -437,44 +438,60 @@ describe("partitions that are delivered side by side", () => {
     expect(bench.core.next()?.state.partition).toBe(0);
   });
 
-  it("get a share of the memory each, and are fetched again when they have used it", () => {
-    const bench = new Bench();
-    const handle = bench.start(0);
-    bench.core.setConcurrency(2);
-    bench.fetched(handle, batch(0, 5, 150));
-    expect(bench.drain().requests.flatMap(({ stop }) => stop)).toEqual([]);
-    bench.fetched(handle, batch(5, 5, 150));
-    bench.fetched(handle, batch(10, 5, 150));
-    const [request] = bench.drain().requests;
-    expect(request).toMatchObject({ stop: [handle], start: [] });
-    bench.fetched(handle, batch(15, 5, 150));
-    bench.core.next();
-    expect(startsOf(bench)).toEqual([]);
-    bench.core.next();
-    // What came beyond the share was dropped.
-    expect(startsOf(bench)).toMatchObject([{ offset: 10 }]);
-  });
+  const limitsOf = (bench: Bench) => bench.drain().requests.flatMap(({ limits }) => limits);
 
-  it("lose no batch above their share if a handler takes each before the next arrives", () => {
+  function assigned(partitionsCount: number, concurrency?: number) {
     const bench = new Bench();
-    const handle = bench.start(0);
-    bench.core.setConcurrency(8);
-    for (const offset of [0, 10, 20]) {
-      bench.fetched(handle, batch(offset, 10, 150));
-      expect(bench.drain().requests.flatMap(({ stop }) => stop)).toEqual([]);
-      expect(bench.core.next()?.batch.header.baseOffset).toBe(offset);
+    if (concurrency !== undefined) bench.core.setConcurrency(concurrency);
+    for (let partition = 0; partition < partitionsCount; partition++) {
+      bench.core.add("t", partition, 0);
+      bench.leader(1, 0, partition);
     }
+    const [request] = bench.drain().requests;
+    return { bench, request, handle: request?.start[0]?.handle ?? -1 };
+  }
+
+  it.each([
+    [5, 2, 1_000],
+    [2, 64, 1_000],
+    [5, 4, 500],
+    [5, undefined, 400],
+  ])("share half of the window: %i of them, %s handlers", (count, handlers, totalBytes) => {
+    const { request } = assigned(count, handlers);
+    expect(request?.start).toHaveLength(count);
+    expect(request?.limits).toEqual(request?.start.map(({ handle }) => ({ handle, totalBytes })));
   });
 
-  it("have no share any more when they are delivered one after the other", () => {
-    const bench = new Bench();
-    const handle = bench.start(0);
+  it("may get as much more as a handler has taken, and keep all that was sent", () => {
+    const { bench, handle } = assigned(2, 2);
+    const [small, large] = [batch(0, 5, 100), batch(5, 10, 150)];
+    bench.fetched(handle, small);
+    bench.fetched(handle, large);
+    expect(bench.drain().requests).toEqual([]);
+    bench.core.next();
+    expect(limitsOf(bench)).toEqual([{ handle, totalBytes: 1_000 + small.length }]);
+    expect(bench.core.next()?.batch.header.baseOffset).toBe(5);
+    expect(limitsOf(bench)).toEqual([{ handle, totalBytes: 1_000 + small.length + large.length }]);
+  });
+
+  it("count what an earlier fetch has left in the buffer", () => {
+    const { bench, handle } = assigned(1, 2);
+    const buffered = batch(0, 5, 150);
+    bench.fetched(handle, buffered);
+    bench.leader(2, 1);
+    expect(limitsOf(bench)).toMatchObject([{ totalBytes: 2_000 - buffered.length }]);
+  });
+
+  it("have no share when they are delivered one after the other", () => {
+    const { bench, handle } = assigned(1);
+    bench.core.next();
+    expect(bench.drain().requests).toMatchObject([
+      { stop: [], start: [], limits: [{ handle, totalBytes: Number.MAX_SAFE_INTEGER }] },
+    ]);
+    expect(bench.drain().requests).toEqual([]);
     bench.core.setConcurrency(2);
-    bench.fetched(handle, batch(0, 10, 150));
-    bench.fetched(handle, batch(10, 10, 150));
-    expect(startsOf(bench)).toEqual([]);
-    bench.core.setConcurrency(1);
-    expect(startsOf(bench)).toMatchObject([{ offset: 10 }]);
+    expect(limitsOf(bench)).toEqual([{ handle, totalBytes: 2_000 }]);
+    expect(assigned(3, 1).request?.limits).toEqual([]);
   });
 
   it("are fetched again from where delivery was left", () => {

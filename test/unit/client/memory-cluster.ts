@@ -44,7 +44,10 @@ interface MemoryPartition {
 interface OpenFetch {
   readonly brokerId: number;
   readonly events: StreamEvents<FetchResponse>;
-  readonly fetches: Map<number, { readonly start: FetchStartMessage; next: number }>;
+  readonly fetches: Map<
+    number,
+    { readonly start: FetchStartMessage; next: number; sent: number; limit: number }
+  >;
   credit: number;
 }
 
@@ -332,10 +335,19 @@ export class MemoryCluster implements Transport {
     this.#fetches.add(stream);
     if (this.dead.has(brokerId)) queueMicrotask(() => this.breakConnections(brokerId));
     return {
-      send: ({ creditBytes, start, stop }) => {
+      send: ({ creditBytes, limits, start, stop }) => {
         for (const handle of stop) stream.fetches.delete(handle);
         for (const each of start)
-          stream.fetches.set(each.handle, { start: each, next: each.offset });
+          stream.fetches.set(each.handle, {
+            start: each,
+            next: each.offset,
+            sent: 0,
+            limit: Infinity,
+          });
+        for (const { handle, totalBytes } of limits) {
+          const fetch = stream.fetches.get(handle);
+          if (fetch !== undefined) fetch.limit = totalBytes;
+        }
         stream.credit += creditBytes;
         setImmediate(() => this.#serve());
       },
@@ -372,7 +384,9 @@ export class MemoryCluster implements Transport {
           fail("OFFSET_OUT_OF_RANGE");
         } else {
           for (const batch of partition.log) {
-            if (lastOffset(batch.header) < fetch.next || stream.credit <= 0) continue;
+            if (lastOffset(batch.header) < fetch.next) continue;
+            if (stream.credit <= 0 || fetch.sent >= fetch.limit) break;
+            fetch.sent += batch.bytes.length;
             stream.credit -= batch.bytes.length;
             fetch.next = lastOffset(batch.header) + 1;
             answer(null, batch.bytes.slice());

@@ -244,6 +244,7 @@ function tappedSession(
     stop: (handle) => session.stop(handle),
     revoke: (refusalOf) => session.revoke(refusalOf),
     credit: (bytes) => session.credit(bytes),
+    limit: (handle, totalBytes) => session.limit(handle, totalBytes),
     close: () => session.close(),
   };
 }

@@ -51,6 +51,7 @@ class FetchStream {
     const isolationLevel = request.readCommitted ? "read_committed" : "read_uncommitted";
     // Credit comes last, or it would be spent on the positions that the starts replace.
     const credit = (): undefined => {
+      for (const { handle, totalBytes } of request.limits) this.#session.limit(handle, totalBytes);
       if (request.creditBytes) this.#session.credit(request.creditBytes);
     };
     const started = this.#stream.each(request.start, (start) => this.#start(start, isolationLevel));

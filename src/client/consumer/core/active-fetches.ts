@@ -1,6 +1,6 @@
 /** The fetches that are open at brokers, by handle, and the stops that still have to be sent. */
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
-import type { PartitionState } from "./partition-state.ts";
+import { type PartitionState, UNLIMITED } from "./partition-state.ts";
 
 export class ActiveFetches {
   readonly #byHandle = new Map<number, PartitionState>();
@@ -18,6 +18,8 @@ export class ActiveFetches {
     this.#byHandle.set(handle, state);
     state.handle = handle;
     state.fetchedFrom = source;
+    state.receivedBytes = 0;
+    state.limitBytes = UNLIMITED;
     return handle;
   }
 

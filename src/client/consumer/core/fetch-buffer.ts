@@ -79,9 +79,6 @@ export class FetchBuffer {
 
   #free({ batch, brokerId, state }: ReadyBatch): void {
     state.readyBytes -= batch.bytes.length;
-    if (state.resumeBytes !== undefined && state.readyBytes <= state.resumeBytes) {
-      state.resumeBytes = undefined;
-    }
     this.#onFreed(brokerId, batch.bytes.length);
   }
 }

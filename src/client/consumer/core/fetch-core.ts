@@ -25,7 +25,13 @@ import type {
   ResetEffect,
 } from "./fetch-effects.ts";
 import { PartitionErrors } from "./partition-errors.ts";
-import { type PartitionState, type StartOffset, timestampOf } from "./partition-state.ts";
+import { moveLimits } from "./partition-limits.ts";
+import {
+  type PartitionState,
+  type StartOffset,
+  timestampOf,
+  UNLIMITED,
+} from "./partition-state.ts";
 import type { Pauses } from "./pauses.ts";
 
 export interface FetchCoreOptions {
@@ -77,8 +83,8 @@ export class FetchCore {
   );
   readonly #down = new Set<BrokerId>();
   readonly #resets: ResetEffect[] = [];
-  /** How many partitions are delivered concurrently. */
-  #concurrency = 1;
+  /** How many partitions are delivered concurrently. Until the first read, it may be all of them. */
+  #concurrency: number | undefined;
   #nextLookup = 1;
 
   constructor(options: FetchCoreOptions) {
@@ -284,8 +290,7 @@ export class FetchCore {
     stream.heardMs = nowMs;
     for (const data of fetched) {
       const state = this.#fetches.get(data.handle);
-      if (state === undefined || this.#stopIfOverShare(state, data, stream))
-        stream.window.onDiscarded(data.batches.length);
+      if (state === undefined) stream.window.onDiscarded(data.batches.length);
       else if (data.preferredReadReplica !== undefined)
         this.#onRedirect(state, data.preferredReadReplica, nowMs);
       else if (data.error === undefined) this.#onBatches(state, data, brokerId, stream);
@@ -299,8 +304,6 @@ export class FetchCore {
    */
   setConcurrency(partitionsCount: number): void {
     this.#concurrency = partitionsCount;
-    if (partitionsCount > 1) return;
-    for (const state of this.states()) state.resumeBytes = undefined;
   }
 
   get hasError(): boolean {
@@ -315,11 +318,13 @@ export class FetchCore {
 
   /** Takes the oldest buffered batch of a partition that is not busy. */
   next(isBusy?: (state: PartitionState) => boolean): ReadyBatch | undefined {
+    this.#concurrency ??= 1;
     return this.#buffer.take(isBusy);
   }
 
   /** Takes a partition's oldest buffered batches, until they reach either limit. */
   nextOf(state: PartitionState, maxRecords: number, maxBytes: number): ReadyBatch[] {
+    this.#concurrency ??= 1;
     return this.#buffer.takeOf(state, maxRecords, maxBytes);
   }
 
@@ -393,12 +398,12 @@ export class FetchCore {
     const lookups: LookupEffect[] = [];
     let metadataWanted = false;
     let wakeAtMs = Number.POSITIVE_INFINITY;
-    for (const state of this.states()) {
+    const states = this.states();
+    for (const state of states) {
       if (state.failed) continue;
       wakeAtMs = Math.min(wakeAtMs, this.#expireReadReplica(state, nowMs));
       const wantsLookup = state.start !== undefined && state.lookup === 0;
-      const isWanted =
-        !state.paused && !state.held && !state.stalled && state.resumeBytes === undefined;
+      const isWanted = !state.paused && !state.held && !state.stalled;
       const wantsFetch = state.start === undefined && state.handle === 0 && isWanted;
       if (state.leaderSuspect) metadataWanted = true;
       if (state.lookup !== 0) {
@@ -425,7 +430,7 @@ export class FetchCore {
         else list.push(start);
       }
     }
-    const requests = this.#requests(starts, nowMs);
+    const requests = this.#requests(states, starts, nowMs);
     for (const [brokerId, stream] of this.#streams) {
       const silentUntilMs = stream.heardMs + this.#options.stallMs;
       if (silentUntilMs <= nowMs) {
@@ -496,7 +501,11 @@ export class FetchCore {
     return Number.POSITIVE_INFINITY;
   }
 
-  #requests(starts: Map<BrokerId, FetchStartEffect[]>, nowMs: number): FetchRequestEffect[] {
+  #requests(
+    states: readonly PartitionState[],
+    starts: Map<BrokerId, FetchStartEffect[]>,
+    nowMs: number,
+  ): FetchRequestEffect[] {
     const requests: FetchRequestEffect[] = [];
     for (const brokerId of starts.keys()) {
       if (this.#streams.has(brokerId)) continue;
@@ -504,12 +513,16 @@ export class FetchCore {
       this.#streams.set(brokerId, { window, heardMs: nowMs });
     }
     const stops = this.#fetches.takeStops();
+    const concurrency = this.#concurrency ?? Infinity;
+    const limited = states.filter((state) => concurrency > 1 || state.limitBytes !== UNLIMITED);
+    const bySource = Map.groupBy(limited, ({ fetchedFrom }) => fetchedFrom);
     for (const [brokerId, stream] of this.#streams) {
       const start = starts.get(brokerId) ?? [];
       const stop = stops.get(brokerId) ?? [];
       const creditBytes = stream.window.takeCredit();
-      if (start.length === 0 && stop.length === 0 && creditBytes === 0) continue;
-      requests.push({ brokerId, start, stop, creditBytes });
+      const limits = moveLimits(bySource.get(brokerId) ?? [], stream.window.sizeBytes, concurrency);
+      if (start.length + stop.length + limits.length === 0 && creditBytes === 0) continue;
+      requests.push({ brokerId, start, stop, creditBytes, limits });
     }
     return requests;
   }
@@ -532,6 +545,7 @@ export class FetchCore {
       state.fetchedEpoch = data.epochBefore;
     }
     if (data.batches.length === 0) return;
+    state.receivedBytes += data.batches.length;
     let batches: Batch[];
     try {
       batches = splitBatches(data.batches);
@@ -552,19 +566,6 @@ export class FetchCore {
       stream.window.onBuffered(batch.bytes.length);
       this.#buffer.add(state, batch, brokerId, stream.heardMs);
     }
-  }
-
-  /**
-   * Stops a partition that still holds more than its share when further batches arrive. A stop wastes
-   * what the broker has sent meanwhile, so a large batch that a handler takes in time causes none.
-   */
-  #stopIfOverShare(state: PartitionState, data: FetchedData, stream: Stream): boolean {
-    if (this.#concurrency === 1 || data.batches.length === 0) return false;
-    const shareBytes = Math.floor(stream.window.sizeBytes / (2 * this.#concurrency));
-    if (state.readyBytes <= shareBytes) return false;
-    this.#fetches.stop(state);
-    state.resumeBytes = Math.floor(shareBytes / 2);
-    return true;
   }
 
   #onFetchError(

@@ -16,11 +16,18 @@ export interface FetchStartEffect {
   readonly topicId: string;
 }
 
+/** How many bytes the broker may send for a fetch, counted from its start. */
+export interface PartitionLimit {
+  readonly handle: number;
+  readonly totalBytes: number;
+}
+
 export interface FetchRequestEffect {
   readonly brokerId: BrokerId;
   readonly start: readonly FetchStartEffect[];
   readonly stop: readonly number[];
   readonly creditBytes: number;
+  readonly limits: readonly PartitionLimit[];
 }
 
 /** An offset lookup. The driver passes the result to `onOffset` with the same `lookup` id. */

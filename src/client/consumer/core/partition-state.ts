@@ -47,6 +47,9 @@ export interface Passed {
   requestedEnd: Offset;
 }
 
+/** The limit of a fetch that has none. */
+export const UNLIMITED: number = Number.MAX_SAFE_INTEGER;
+
 export class PartitionState {
   readonly topic: string;
   readonly partition: number;
@@ -93,8 +96,9 @@ export class PartitionState {
   deliveriesCount = 0;
   /** Bytes of this partition's batches in the fetch buffer. */
   readyBytes = 0;
-  /** Set when the partition has used its share of the buffer. Fetching resumes at this level. */
-  resumeBytes: number | undefined;
+  /** Bytes that the active fetch has brought, and how many the broker may send for it in all. */
+  receivedBytes = 0;
+  limitBytes = UNLIMITED;
   /** Leader epoch of the last delivered record, or of the commit that reading started from. */
   consumedEpoch: LeaderEpoch = NONE;
   /** The furthest position that a truncation has taken back. Handlers may still hold the messages before it. */

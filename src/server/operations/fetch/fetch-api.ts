@@ -66,6 +66,8 @@ export interface FetchStreamControl {
   stop(handle: number): void;
   /** More bytes may be sent. */
   credit(bytes: number): void;
+  /** No further batch of the partition is sent once `totalBytes` have been, counted from its start. */
+  limit(handle: number, totalBytes: number): void;
   /** Ends every partition for whose topic `refusalOf` returns an error. */
   revoke(refusalOf: (topic: string) => ItemError | undefined): void;
   close(): void;

@@ -47,6 +47,12 @@ const CURSORS = new WeakMap<Partitions, { count: number }>();
 const URGENT = { partitionsCount: 64, bytes: 64 * 1024 } as const;
 const NO_BATCHES: readonly Batch[] = [];
 
+/** A start whose partition is opening. It can get a limit meanwhile. */
+interface Opening {
+  readonly start: PartitionStreamStart;
+  limitBytes: number;
+}
+
 /** The stream's position in one partition. */
 class Cursor implements LeaderListener {
   readonly stream: StreamingFetch;
@@ -54,6 +60,8 @@ class Cursor implements LeaderListener {
   /** Replaced after a leader change. */
   reader: PartitionReader;
   offset: Offset;
+  sentBytes = 0;
+  limitBytes: number;
   /** Leader epoch of the record before `offset`; -1: not known. */
   lastEpoch: LeaderEpoch;
   /** The first response is sent even without data, to report the high watermark. */
@@ -63,11 +71,12 @@ class Cursor implements LeaderListener {
   /** The offset is remote, and the check for divergence waits for the first download. */
   isUnchecked = false;
 
-  constructor(stream: StreamingFetch, start: PartitionStreamStart, reader: PartitionReader) {
+  constructor(stream: StreamingFetch, { start, limitBytes }: Opening, reader: PartitionReader) {
     this.stream = stream;
     this.start = start;
     this.reader = reader;
     this.offset = start.offset;
+    this.limitBytes = limitBytes;
     this.lastEpoch = start.lastFetchedEpoch ?? NONE;
   }
 
@@ -85,7 +94,7 @@ export class StreamingFetch implements FetchStreamControl {
   readonly #options: StreamingFetchOptions;
   readonly #cursors = new Map<number, Cursor>();
   /** The handles whose partitions are opening. */
-  readonly #opening = new Map<number, PartitionStreamStart>();
+  readonly #opening = new Map<number, Opening>();
   /** Cursors that may have data, in the order in which they are served. */
   readonly #ready = new Set<Cursor>();
   /** Cursors whose replica was closed by a leader change. */
@@ -114,16 +123,18 @@ export class StreamingFetch implements FetchStreamControl {
     if (this.#closed) return;
     const { clientRack, handle } = partition;
     this.stop(handle);
-    this.#opening.set(handle, partition);
+    const opening = { start: partition, limitBytes: Infinity };
+    this.#opening.set(handle, opening);
     const wanted = { anyReplica: clientRack !== undefined, ...partition };
     void this.#options.partitions.openings.run(wanted, OPENING_WAIT_MS, () => {
-      if (this.#opening.get(handle) !== partition) return;
+      if (this.#opening.get(handle) !== opening) return;
       this.#opening.delete(handle);
-      this.#open(partition);
+      this.#open(opening);
     });
   }
 
-  #open(partition: PartitionStreamStart): void {
+  #open(opening: Opening): void {
+    const partition = opening.start;
     const { topic, partition: index, handle } = partition;
     if (this.#cursors.size >= LIMITS.partitionsPerTopicCount) {
       const message = `one fetch carries at most ${LIMITS.partitionsPerTopicCount} partitions`;
@@ -147,7 +158,7 @@ export class StreamingFetch implements FetchStreamControl {
       return;
     }
     this.#options.traffic.of(topic).fetches++;
-    const cursor = new Cursor(this, partition, reader);
+    const cursor = new Cursor(this, opening, reader);
     this.#cursors.set(handle, cursor);
     this.#all.count++;
     reader.replica.addReader(cursor);
@@ -170,9 +181,16 @@ export class StreamingFetch implements FetchStreamControl {
     if (this.#ready.size > 0) this.#wake.schedule();
   }
 
+  limit(handle: number, totalBytes: number): void {
+    const cursor = this.#cursors.get(handle);
+    const limited = cursor ?? this.#opening.get(handle);
+    if (limited !== undefined) limited.limitBytes = totalBytes;
+    if (cursor !== undefined) this.onNews(cursor);
+  }
+
   revoke(refusalOf: (topic: string) => ItemError | undefined): void {
-    const started = Array.from(this.#cursors.values(), ({ start }) => start);
-    for (const { handle, topic } of [...started, ...this.#opening.values()]) {
+    for (const { start } of [...this.#cursors.values(), ...this.#opening.values()]) {
+      const { handle, topic } = start;
       const error = refusalOf(topic);
       if (error === undefined) continue;
       this.stop(handle);
@@ -287,7 +305,9 @@ export class StreamingFetch implements FetchStreamControl {
     for (const cursor of this.#ready) {
       if (freeBytes <= 0 || this.#creditBytes <= 0 || this.#closed) break;
       this.#ready.delete(cursor);
-      const limit = Math.min(SHARE_BYTES, cursor.start.maxBytes, this.#creditBytes, mostBytes);
+      const allowedBytes = Math.min(this.#creditBytes, cursor.limitBytes - cursor.sentBytes);
+      if (allowedBytes <= 0) continue;
+      const limit = Math.min(SHARE_BYTES, cursor.start.maxBytes, allowedBytes, mostBytes);
       const read = this.#read(cursor, limit);
       if (read === undefined) continue;
       // A disk read reserves its limit. A single batch may still exceed it.
@@ -447,6 +467,7 @@ export class StreamingFetch implements FetchStreamControl {
     const more = last !== undefined || cursor.offset >= watermarks.highWatermark;
     if (more && cursor.offset < cursor.reader.endOffset) this.#ready.add(cursor);
     this.#creditBytes -= bytesCount;
+    cursor.sentBytes += bytesCount;
     this.#hold(bytesCount);
     cursor.reader.countBytesOut(bytesCount);
     return {

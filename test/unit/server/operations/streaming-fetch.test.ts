@@ -87,6 +87,26 @@ describe("an open fetch", () => {
     expect(offsets(1)).toEqual(Array.from({ length: 20 }, (_, index) => index));
   });
 
+  test("keeps a partition within its limit, and serves the others", async () => {
+    for (let index = 0; index < 10; index++) {
+      await fixture.produce(fixture.batch("x".repeat(10_000)));
+      await fixture.produce(fixture.batch("x".repeat(10_000)), { partition: 1 });
+    }
+    fetch.start(start(1));
+    fetch.limit(1, 25_000);
+    fetch.start(start(2, { partition: 1 }));
+    fetch.credit(1_000_000);
+    await fixture.cluster.run(100);
+    expect([offsets(1).length, offsets(2).length]).toEqual([3, 10]);
+    // The third batch has passed this limit too.
+    fetch.limit(1, 30_000);
+    await fixture.cluster.run(100);
+    expect(offsets(1)).toHaveLength(3);
+    fetch.limit(1, 1_000_000);
+    await fixture.cluster.until(() => offsets(1).length === 10);
+    expect(offsets(1)).toEqual(offsets(2));
+  });
+
   test("waits for its sink before it sends on, and partitions take turns", async () => {
     for (let index = 0; index < 10; index++) {
       await fixture.produce(fixture.batch("x".repeat(200_000)));

@@ -199,6 +199,7 @@ function observedSession(
     stop: (handle) => session.stop(handle),
     revoke: (refusalOf) => session.revoke(refusalOf),
     credit: (bytes) => session.credit(bytes),
+    limit: (handle, totalBytes) => session.limit(handle, totalBytes),
     close: () => session.close(),
   };
 }

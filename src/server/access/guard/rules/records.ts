@@ -101,6 +101,7 @@ export const RECORD_RULES = {
       },
       stop: (handle) => stream.stop(handle),
       credit: (bytes) => stream.credit(bytes),
+      limit: (handle, totalBytes) => stream.limit(handle, totalBytes),
       revoke: (other) => stream.revoke(other),
       close,
     };

@@ -1,10 +1,9 @@
-import { Counter, Gauge, Histogram, Registry } from "prom-client";
+import { Histogram, Registry } from "prom-client";
 import { RecentRate } from "../../core/base/recent-rate.ts";
 import {
   COUNTERS,
   type CounterName,
   GAUGES,
-  type GaugeName,
   HISTOGRAMS,
   type HistogramName,
 } from "../../core/model/metrics.ts";
@@ -12,74 +11,58 @@ import type { Labels, Meter, SetGauge } from "../../ports/meter.ts";
 import { systemClock } from "../system/system-clock.ts";
 import { systemTimers } from "../system/system-timers.ts";
 import { collectNodeMetrics } from "./event-loop-delay.ts";
+import { headText, labelsText, type Sample, sampleText } from "./exposition.ts";
+import { GaugeSamples } from "./gauge-samples.ts";
 import { type Buckets, QUANTILES, RequestSummary } from "./request-summary.ts";
 
 type Collect = Parameters<Meter["onCollect"]>[0];
-
-/** The values of one gauge, by label values. */
-type Rows = Map<string, { readonly labels: Labels; readonly value: number }>;
 
 const SLICE_MS = 2;
 /** A step is one page of a large metric, or one small metric. */
 const SLICE_STEPS_COUNT = 10;
 const REQUESTS = "kafka_network_requestmetrics_requests_total";
 const PAGE_SERIES_COUNT = 100;
-/** The HELP and TYPE lines. */
-const HEAD_LINES_COUNT = 2;
 /**
- * The library hashes and validates the labels of every update, which costs far less in one run than
- * spread over requests. So counts wait for the next scrape, and observations until there are this many.
+ * The library hashes and validates the labels of every observation, which costs far less in one run
+ * than spread over requests. So observations wait until there are this many.
  */
 const PENDING_OBSERVATIONS_COUNT = 128;
 
 /**
  * The catalogue of `core/model/metrics.ts`, and Node's own metrics (event-loop delay, heap, garbage
- * collection), in a registry of this meter's own.
+ * collection). The library keeps and prints Node's metrics and the histograms. Counters and gauges
+ * have series for each topic, partition and group, and are plain numbers here.
  */
 export class PrometheusMeter implements Meter {
   readonly #registry = new Registry();
-  readonly #counters = new Map<CounterName, Children<Counter.Internal>>();
+  readonly #counters = new Map<CounterName, Children<Sample>>();
   readonly #histograms = new Map<
     HistogramName,
     { readonly whole: Histogram; readonly children: Children<Histogram.Internal<string>> }
   >();
-  readonly #gauges = new Map<GaugeName, Gauge>();
   readonly #collects: Collect[] = [];
-  readonly #requests: Counter;
   readonly #summaries = new Map<string, RequestSummary>();
   readonly #commits = { count: new RecentRate(), seconds: new RecentRate() };
-  /** Amounts that the library's counters do not have yet. */
-  readonly #counted = new Map<Counter.Internal, number>();
   readonly #observed: { readonly series: Histogram.Internal<string>; readonly value: number }[] =
     [];
   #scraping: Promise<string> | undefined;
 
   constructor() {
-    const registers = [this.#registry];
-    for (const [name, { help, labels }] of entries(COUNTERS)) {
-      const counter = new Counter({ name, help, labelNames: labels, registers });
-      const make = (values: string[]): Counter.Internal => counter.labels(...values);
-      const drop = (values: string[]): void => counter.remove(...values);
-      this.#counters.set(name, new Children(labels, make, drop));
+    for (const [name, { labels: names }] of entries(COUNTERS)) {
+      const make = (labels: Labels): Sample => ({ labels: labelsText(labels, names), value: 0 });
+      this.#counters.set(name, new Children(names, make));
+      if (names.length === 0) this.count(name, {}, 0);
     }
-    this.#requests = this.#registry.getSingleMetric(REQUESTS) as Counter;
-    for (const [name, { help, labels, buckets }] of entries(HISTOGRAMS)) {
-      const histogram = new Histogram({
+    for (const [name, { help, labels: names, buckets }] of entries(HISTOGRAMS)) {
+      const whole = new Histogram({
         name,
         help,
-        labelNames: labels,
+        labelNames: names,
         buckets: [...buckets],
-        registers,
+        registers: [this.#registry],
       });
-      const make = (values: string[]): Histogram.Internal<string> => histogram.labels(...values);
-      const drop = (values: string[]): void => histogram.remove(...values);
-      this.#histograms.set(name, {
-        whole: histogram,
-        children: new Children(labels, make, drop),
-      });
-    }
-    for (const [name, { help, labels }] of entries(GAUGES)) {
-      this.#gauges.set(name, new Gauge({ name, help, labelNames: labels, registers }));
+      const make = (labels: Labels) => whole.labels(...names.map((each) => String(labels[each])));
+      this.#histograms.set(name, { whole, children: new Children(names, make) });
     }
     collectNodeMetrics(this.#registry);
   }
@@ -87,15 +70,13 @@ export class PrometheusMeter implements Meter {
   readonly contentType = Registry.PROMETHEUS_CONTENT_TYPE;
 
   count(name: CounterName, labels: Labels, amount: number): void {
-    const series = this.#counters.get(name)?.of(labels);
-    if (series === undefined) return;
-    // The library throws at a negative or infinite amount, which must not fail a later scrape.
-    if (!(amount >= 0 && Number.isFinite(amount))) series.inc(amount);
-    else this.#counted.set(series, (this.#counted.get(series) ?? 0) + amount);
+    if (amount < 0 || amount === Number.POSITIVE_INFINITY)
+      throw new RangeError(`${name} cannot grow by ${amount}`);
+    const sample = this.#counters.get(name)?.of(labels);
+    if (sample !== undefined) sample.value += amount;
   }
 
   forget(name: CounterName, labels: Labels): void {
-    this.#flushCounted();
     this.#counters.get(name)?.drop(labels);
   }
 
@@ -122,45 +103,50 @@ export class PrometheusMeter implements Meter {
     return this.#scraping;
   }
 
-  #flushCounted(): void {
-    for (const [series, amount] of this.#counted) series.inc(amount);
-    this.#counted.clear();
-  }
-
   #flushObserved(): void {
     for (const { series, value } of this.#observed) series.observe(value);
     this.#observed.length = 0;
   }
 
   async #scrape(): Promise<string> {
-    const rows = new Map<GaugeName, Rows>();
-    const set: SetGauge = (name, labels, value) => {
-      const own = rows.get(name) ?? new Map();
-      rows.set(name, own);
-      const values = GAUGES[name].labels.map((label) => labels[label]);
-      own.set(values.join("\u0000"), { labels, value });
-    };
-    for (const collect of this.#collects) await collect(set);
-    this.#flushCounted();
+    const gauges = new GaugeSamples();
+    for (const collect of this.#collects) await collect(gauges.set);
     this.#flushObserved();
-    await this.#derive(set);
+    await this.#derive(gauges.set);
     const parts: string[] = [];
     const slice = new Slice();
-    for (const { name } of this.#registry.getMetricsAsArray()) {
-      const gauge = this.#gauges.get(name as GaugeName);
-      if (gauge === undefined) parts.push(await this.#registry.getSingleMetricAsString(name));
-      else parts.push(await this.#pages(gauge, rows.get(name as GaugeName), slice));
-      await slice.pause();
-    }
-    return `${parts.join("\n\n")}\n`;
+    const printLibrary = async (names: readonly string[]): Promise<void> => {
+      for (const name of names) {
+        parts.push(await this.#registry.getSingleMetricAsString(name), "\n\n");
+        await slice.pause();
+      }
+    };
+    const print = async (name: string, head: string, samples: Iterable<Sample>): Promise<void> => {
+      let page = [head];
+      for (const sample of samples) {
+        if (page.push(sampleText(name, sample)) < PAGE_SERIES_COUNT) continue;
+        parts.push(page.join(""));
+        page = [];
+        await slice.pause();
+      }
+      parts.push(page.join(""), "\n\n");
+    };
+    for (const [name, children] of this.#counters)
+      await print(name, headText(name, COUNTERS[name].help, "counter"), children.all());
+    await printLibrary([...this.#histograms.keys()]);
+    for (const [name, { help }] of entries(GAUGES))
+      await print(name, headText(name, help, "gauge"), gauges.of(name));
+    const registered = this.#registry.getMetricsAsArray().map(({ name }) => name);
+    await printLibrary(registered.filter((name) => !(name in HISTOGRAMS)));
+    return parts.with(-1, "\n").join("");
   }
 
   /** Sets the Kafka-named metrics that can be derived from existing histograms. */
   async #derive(set: SetGauge): Promise<void> {
     const nowMs = systemClock.monotonicMs();
-    this.#requests.reset();
+    const requests = this.#counters.get(REQUESTS) as Children<Sample>;
     for (const [request, buckets] of await this.#bucketsOf("ottla_request_duration_seconds")) {
-      this.#requests.inc({ request }, buckets.at(-1)?.count ?? 0);
+      requests.of({ request }).value = buckets.at(-1)?.count ?? 0;
       const summary = this.#summaries.get(request) ?? new RequestSummary();
       this.#summaries.set(request, summary);
       const milliseconds = summary.read(nowMs, buckets);
@@ -192,27 +178,6 @@ export class PrometheusMeter implements Meter {
     }
     return found;
   }
-
-  /** The library formats a metric in one blocking call, so a large metric is fed to it in pages. */
-  async #pages(gauge: Gauge, rows: Rows | undefined, slice: Slice): Promise<string> {
-    const all = [...(rows?.values() ?? [])];
-    const { name } = await gauge.get();
-    const isLabelled = GAUGES[name as GaugeName].labels.length > 0;
-    const pages: string[] = [];
-    for (let at = 0; at === 0 || at < all.length; at += PAGE_SERIES_COUNT) {
-      gauge.reset();
-      // Resetting a gauge without labels sets it to 0, but the series should be absent.
-      if (!isLabelled) gauge.remove();
-      for (const { labels, value } of all.slice(at, at + PAGE_SERIES_COUNT)) {
-        gauge.set({ ...labels }, value);
-      }
-      const text = await this.#registry.getSingleMetricAsString(name);
-      pages.push(at === 0 ? text : text.split("\n").slice(HEAD_LINES_COUNT).join("\n"));
-      await slice.pause();
-    }
-    gauge.reset();
-    return pages.join("\n");
-  }
 }
 
 /** Yields to the event loop every few milliseconds and every few steps. */
@@ -233,43 +198,39 @@ function entries<Row extends object>(table: Row): [keyof Row & string, Row[keyof
   return Object.entries(table) as [keyof Row & string, Row[keyof Row]][];
 }
 
-/** Caches series by label values. The library would sort and join the labels on every lookup. */
+/** The series of one metric, by label values. */
 class Children<Child> {
-  readonly #labels: readonly string[];
-  readonly #make: (values: string[]) => Child;
-  readonly #remove: (values: string[]) => void;
+  readonly #names: readonly string[];
+  readonly #make: (labels: Labels) => Child;
   readonly #children = new Map<string, Child>();
 
-  constructor(
-    labels: readonly string[],
-    make: (values: string[]) => Child,
-    remove: (values: string[]) => void,
-  ) {
-    this.#labels = labels;
+  constructor(names: readonly string[], make: (labels: Labels) => Child) {
+    this.#names = names;
     this.#make = make;
-    this.#remove = remove;
+  }
+
+  /** A copy, so that a series that is dropped and made again during a scrape is printed once. */
+  all(): readonly Child[] {
+    return [...this.#children.values()];
   }
 
   drop(labels: Labels): void {
-    const values = this.#valuesOf(labels);
-    if (this.#children.delete(keyOf(values))) this.#remove(values);
+    this.#children.delete(this.#keyOf(labels));
   }
 
   of(labels: Labels): Child {
-    const key = this.#labels.length === 0 ? "" : keyOf(this.#valuesOf(labels));
+    const key = this.#keyOf(labels);
     let child = this.#children.get(key);
     if (child === undefined) {
-      child = this.#make(this.#valuesOf(labels));
+      child = this.#make(labels);
       this.#children.set(key, child);
     }
     return child;
   }
 
-  #valuesOf(labels: Labels): string[] {
-    return this.#labels.map((label) => String(labels[label]));
+  #keyOf(labels: Labels): string {
+    const names = this.#names;
+    if (names.length === 1) return String(labels[names[0] as string]);
+    return names.map((name) => labels[name]).join("\u0000");
   }
-}
-
-function keyOf(values: readonly string[]): string {
-  return values.length === 1 ? (values[0] as string) : values.join("\u0000");
 }

@@ -41,7 +41,9 @@ export {
   type QuorumMember,
   type RecordDeletion,
   type ResourceConfig,
+  type SearchGroupsOptions,
   type TopicDescription,
+  type TopicSelectionOptions,
   type UpgradeClusterOptions,
 } from "./admin/admin.ts";
 export type {
@@ -62,7 +64,12 @@ export type {
   GroupType,
   MemberReconciliation,
 } from "./admin/group-admin.ts";
-export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
+export type {
+  FoundGroups,
+  GroupListing,
+  GroupListings,
+  MissingGroups,
+} from "./admin/group-listing.ts";
 export type {
   GroupPosition,
   GroupPositions,

@@ -194,7 +194,7 @@ describe("Admin", () => {
     verifyBackup: [{ ...call, point: "p" }],
     upgradeCluster: [{ ...change, metadataVersion: 1 }],
     describeLogDirs: [1, call],
-    describeReplicaSizes: [1, call],
+    describeReplicaSizes: [1, { ...call, topics: ["t"] }],
     describeRetentionHolds: [["t"], call],
     endRetentionHold: ["t", "g", call],
     alterReplicaLogDirs: [1, [{ topic: "t", partition: 0, path: "/data" }], call],
@@ -202,6 +202,9 @@ describe("Admin", () => {
     describeCluster: [call],
     listGroups: [{ ...call, states: ["Empty"] }],
     listReachableGroups: [{ ...call, states: ["Empty"], patienceMs: 1 }],
+    searchGroups: [
+      { ...call, type: "classic", text: "g", topic: "t", streams: true, limit: 1, patienceMs: 1 },
+    ],
     describeGroups: [["g"], call],
     deleteGroups: [["g"], call],
     describeGroupPositions: ["g", { ...call, type: "share" }],

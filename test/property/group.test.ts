@@ -195,7 +195,7 @@ class World {
         this.failOver(step.keeps);
         return;
       case "expire": {
-        const listed = this.shard.list().find(({ groupId }) => groupId === GROUP);
+        const listed = this.shard.has(GROUP) ? this.shard.listed(GROUP) : undefined;
         this.shard.expire(GROUP, this.now);
         // O4: a group with members loses only offsets of topics that they do not subscribe to, and
         // none during a rebalance. The members here subscribe to "u" and commit for "t".

@@ -10,10 +10,8 @@ const small = { brokers: 1, topics: [{ name: "orders", partitions: 2 }] };
 const first = { topic: "orders", partition: 0 };
 
 async function reset(admin: Admin, change: Partial<Reset>) {
-  const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
   return await resetOffsets(admin, {
     groupId: "g",
-    topics,
     target: undefined,
     execute: false,
     ...change,

@@ -94,7 +94,7 @@ const LAYERS = {
   mirror: layer(`${PURE} ports ${server("concurrency backup")} api/kafka`),
   "api/services/inspect": layer(`${COMMON} client`, "node:buffer"),
   "api/services/gateway": layer(
-    `${API} server/concurrency adapters/system adapters gen client`,
+    `${API} server/concurrency adapters/system adapters gen client ${services("inspect")}`,
     "node: @marcbachmann/cel-js lossless-json",
   ),
   "api/services/registry": layer(`${API} core/registry schema api/services/gateway`, "node:crypto"),

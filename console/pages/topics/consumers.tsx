@@ -12,7 +12,7 @@ import { Empty, Loaded } from "../../ui/states.tsx";
 import { GroupTable, MissingGroups, NoneListed } from "../groups/group-table.tsx";
 import { Holds } from "./holds.tsx";
 
-/** The broker reads the offsets of every group to find those of one topic. */
+/** In a rolling upgrade, each group of an older coordinator is described to find those of one topic. */
 const REFRESH_MS = 10_000;
 
 export function Consumers(props: { topic: Topic }): VNode {
@@ -37,7 +37,7 @@ export function Consumers(props: { topic: Topic }): VNode {
               <NoneListed />
             ) : (
               <Empty icon="groups" title={none} actions={setUp}>
-                A group appears here once it is assigned a partition or has committed an offset.
+                A group appears here once it subscribes to the topic or has committed an offset.
               </Empty>
             )
           }

@@ -157,12 +157,11 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
             timestampMs: Math.max(0, ((await admin.clusterTime()) ?? Date.now()) - given.ms),
           }
         : given;
-    const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
     const previews: string[] = [];
     const resetOne = async (groupId: string): Promise<readonly MovedOffset[]> => {
       const execute = options.execute === true;
       const { previewed } = options;
-      const wanted = { groupId, topics, scopes, offsets: file, previewed, target, execute };
+      const wanted = { groupId, scopes, offsets: file, previewed, target, execute };
       const plan = await resetOffsets(admin, wanted).catch(inTermsOfFlags);
       previews.push(plan.preview);
       if (plan.hasHiddenTopics) {

@@ -57,10 +57,12 @@ import type { GroupDescription, GroupOffset, GroupOffsetChange } from "./group-a
 import * as groups from "./group-admin.ts";
 import { parseGroupConfigs, parseGroupId } from "./group-config-arguments.ts";
 import {
+  type FoundGroups,
   type GroupListing,
   type GroupListings,
   listGroups,
   listReachableGroups,
+  searchGroups,
 } from "./group-listing.ts";
 import {
   type GroupPositions,
@@ -121,6 +123,7 @@ import {
   newTopicMessage,
   TopicLookup,
 } from "./topic-admin.ts";
+import { topicSelection } from "./topic-selection.ts";
 import type {
   AbortTransactionOptions,
   ListTransactionsOptions,
@@ -160,7 +163,9 @@ import type {
   OffsetQuery,
   RecordDeletion,
   ResourceConfig,
+  SearchGroupsOptions,
   TopicDescription,
+  TopicSelectionOptions,
   UpgradeClusterOptions,
 } from "./types.ts";
 import type { ChangeVotersOptions, NodeChoice, StopCheck, VotersChange } from "./voter-admin.ts";
@@ -246,12 +251,15 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Returns all topics. They are sorted by name. */
-  async listTopics(options: CallOptions = {}): Promise<readonly TopicDescription[]> {
-    const request = { topics: [], noTopics: false, allowAutoTopicCreation: false };
-    const { topics } = await this.#read("Metadata", request, parse.callOptions(options));
+  /** Returns all topics, or those of `options.topics` that exist. They are sorted by name. */
+  async listTopics(options: TopicSelectionOptions = {}): Promise<readonly TopicDescription[]> {
+    const { topics: names, ...checked } = parse.topicSelectionOptions(options);
+    const { has, only } = topicSelection(names);
+    const request = { topics: [], noTopics: false, allowAutoTopicCreation: false, only };
+    const { topics } = await this.#read("Metadata", request, checked);
     throwFirst(topics);
     return topics
+      .filter(({ name }) => has(name))
       .map(describedTopic)
       .sort((left, right) => (left.name < right.name ? -1 : left.name > right.name ? 1 : 0));
   }
@@ -617,13 +625,15 @@ export class Admin implements AsyncDisposable {
    */
   async describeReplicaSizes(
     brokerId: BrokerId,
-    options: CallOptions = {},
+    options: TopicSelectionOptions = {},
   ): Promise<readonly ReplicaSize[]> {
     const id = int32(brokerId, "brokerId");
-    const directories = await this.#run(parse.callOptions(options), (call) =>
-      describeLogDirs(this.#cluster, id, call, { replicasOnly: true }),
+    const { topics, ...checked } = parse.topicSelectionOptions(options);
+    const { has, only } = topicSelection(topics);
+    const directories = await this.#run(checked, (call) =>
+      describeLogDirs(this.#cluster, id, call, { replicasOnly: true, only }),
     );
-    return directories.flatMap(({ replicas }) => replicas);
+    return directories.flatMap(({ replicas }) => replicas).filter(({ topic }) => has(topic));
   }
 
   /**
@@ -870,6 +880,15 @@ export class Admin implements AsyncDisposable {
       const timeoutMs = Math.min(patienceMs, call.timeoutMs);
       return listReachableGroups(this.#cluster, states, call, { timeoutMs });
     });
+  }
+
+  /** Like `listReachableGroups`, but the coordinators send only the groups that match. */
+  async searchGroups(options: SearchGroupsOptions = {}): Promise<FoundGroups> {
+    const checked = parse.searchGroupsOptions(options);
+    const { patienceMs = LIST_PATIENCE_MS } = checked;
+    return await this.#run(checked, (call) =>
+      searchGroups(this.#cluster, checked, call, Math.min(patienceMs, call.timeoutMs)),
+    );
   }
 
   /**

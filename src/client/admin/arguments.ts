@@ -48,6 +48,8 @@ import type {
   NewTopic,
   OffsetQuery,
   RecordDeletion,
+  SearchGroupsOptions,
+  TopicSelectionOptions,
   UpgradeClusterOptions,
 } from "./types.ts";
 
@@ -116,6 +118,20 @@ export const listReachableOptions = options<ListReachableGroupsOptions>("listRea
   ...CALL,
   states,
   patienceMs: optional(timeout),
+});
+export const searchGroupsOptions = options<SearchGroupsOptions>("searchGroups()", {
+  ...CALL,
+  states,
+  patienceMs: optional(timeout),
+  type: optional(oneOf("classic", "consumer", "share")),
+  text: optional(string),
+  topic: optional(string),
+  streams: optional(boolean),
+  limit: optional(integer(0, 0xffff_ffff)),
+});
+export const topicSelectionOptions = options<TopicSelectionOptions>("this Admin method", {
+  ...CALL,
+  topics: optional(names),
 });
 export const listGroupOffsetsOptions = options<ListGroupOffsetsOptions>("listGroupOffsets()", {
   ...CALL,

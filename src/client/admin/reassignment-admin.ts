@@ -22,6 +22,7 @@ import type {
   ReassignmentPlan,
   ReassignmentState,
 } from "./reassignment-types.ts";
+import { topicSelection } from "./topic-selection.ts";
 
 /** A broker that does not answer in this time is left out of a job's progress. */
 const PROGRESS_WAIT_MS = 1_000;
@@ -241,14 +242,17 @@ async function movingBytes(
   call: CallOptions,
 ): Promise<{ readonly copied: number; readonly grown: number }> {
   const brief = { ...call, timeoutMs: Math.min(call.timeoutMs, PROGRESS_WAIT_MS) };
+  const { only } = topicSelection(moving.map(({ topic }) => topic));
   const sizes = new Map<string, number>();
   await Promise.all(
     [...new Set(moving.flatMap(({ to }) => to))].map(async (id) => {
-      const directories = await describeLogDirs(cluster, id, brief).catch((thrown: unknown) => {
-        const { code } = toOttlaError(thrown);
-        if (code === "ABORTED" || code === "CLOSED") throw thrown;
-        return [];
-      });
+      const directories = await describeLogDirs(cluster, id, brief, { only }).catch(
+        (thrown: unknown) => {
+          const { code } = toOttlaError(thrown);
+          if (code === "ABORTED" || code === "CLOSED") throw thrown;
+          return [];
+        },
+      );
       for (const replica of directories.flatMap(({ replicas }) => replicas))
         sizes.set(`${id} ${nameOf(replica)}`, replica.sizeBytes);
     }),

@@ -38,9 +38,8 @@ export class TopicLookup {
       const { topics } = await this.#cluster.find("Metadata", request, { ...call, hedge: true });
       const refused = topics.find(({ error }) => error !== null);
       if (refused === undefined) {
-        return names
-          .flatMap((name) => topics.filter((each) => each.name === name).slice(0, 1))
-          .map(describedTopic);
+        const byName = new Map(topics.map((each) => [each.name, each]));
+        return names.flatMap((name) => byName.get(name) ?? []).map(describedTopic);
       }
       const nowMs = this.#cluster.nowMs();
       const fresh = nowMs - (this.#createdMs.get(refused.name) ?? -Infinity) < PROPAGATION_MS;

@@ -2,7 +2,7 @@
 import type { BrokerId, LeaderEpoch, Offset, PartitionIndex } from "../../core/model/ids.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import type { ClientOptions } from "../options.ts";
-import type { GroupState } from "./group-admin.ts";
+import type { GroupState, GroupType } from "./group-admin.ts";
 
 export type AdminOptions = ClientOptions;
 
@@ -51,6 +51,24 @@ export interface ListGroupsOptions extends CallOptions {
 export interface ListReachableGroupsOptions extends ListGroupsOptions {
   /** How long to retry unavailable partitions of `__consumer_offsets`, in ms. Default 5,000. */
   readonly patienceMs?: number | undefined;
+}
+
+/** A group must meet every condition that is set. */
+export interface SearchGroupsOptions extends ListReachableGroupsOptions {
+  readonly type?: GroupType | undefined;
+  /** Part of the id, in any case. */
+  readonly text?: string | undefined;
+  /** The group has an offset in this topic, or subscribes to it. */
+  readonly topic?: string | undefined;
+  /** The group is that of an `ottla/streams` application. */
+  readonly streams?: boolean | undefined;
+  /** Each coordinator may omit all matches but this many, those with the lowest ids. Default: no limit. */
+  readonly limit?: number | undefined;
+}
+
+export interface TopicSelectionOptions extends CallOptions {
+  /** Only these topics. One that is missing or hidden from the caller is left out. Default: all. */
+  readonly topics?: readonly string[] | undefined;
 }
 
 export interface ListGroupOffsetsOptions extends CallOptions {

@@ -25,3 +25,8 @@ export function named(noun: string, ids: Iterable<number>): string {
   const sorted = [...ids].sort((left, right) => left - right);
   return `${noun}${sorted.length === 1 ? "" : "s"} ${sorted.join(", ")}`;
 }
+
+/** Whether `search` is part of `name`, in any case. */
+export function matches(name: string, search: string): boolean {
+  return search === "" || name.toLowerCase().includes(search.toLowerCase());
+}

@@ -250,6 +250,8 @@ export interface OffsetFetchResult {
   readonly hasHiddenTopics?: boolean;
 }
 
+export const GROUP_TYPES: readonly GroupType[] = ["consumer", "share", "classic"];
+
 export interface ListedGroup {
   readonly groupId: string;
   readonly type: GroupType;

@@ -61,6 +61,8 @@ export interface GroupKind {
   ids(): Iterable<string>;
   /** For ListGroups and metrics. Called only for a group that the kind has. */
   summary(groupId: string): GroupSummary;
+  /** Whether the group has a position in the topic or subscribes to it. Default: the shard's `reads`. */
+  reads?(groupId: string, topic: string): boolean;
   /**
    * Forgets an empty group and returns the tombstones that the shard then proposes, in order. Returns
    * an error, such as NON_EMPTY_GROUP, if the group stays. Called only for a group that the kind has.

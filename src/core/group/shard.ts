@@ -10,6 +10,7 @@ import { ProposalQueue, type ProposingProducer } from "../coordinator/proposal-q
 import type { StateMachine } from "../coordinator/state-machine.ts";
 import type { PartitionIndex, ProducerId, TopicId } from "../model/ids.ts";
 import { OFFSETS_TOPIC } from "../model/internal-topics.ts";
+import { ASSIGNOR_NAME, isApplicationCommit } from "../model/streams-marks.ts";
 import type { Marker } from "../record/markers.ts";
 import {
   type Answer,
@@ -604,16 +605,37 @@ export class GroupShard implements StateMachine {
     } else this.#answer(group.proposedSequence, "describe", token, describeGroup(group));
   }
 
-  list(): readonly ListedGroup[] {
-    return this.groupIds().map((groupId): ListedGroup => {
-      const kind = this.#kindOf(groupId);
-      if (kind !== undefined) {
-        const { membersCount, protocolType, state } = kind.summary(groupId);
-        return { groupId, type: kind.type, protocolType, state, membersCount };
-      }
-      const { members, protocolType, state } = this.#groups.get(groupId) as Group;
-      return { groupId, type: "classic", protocolType, state, membersCount: members.size };
-    });
+  /** The group must exist. */
+  listed(groupId: string): ListedGroup {
+    const kind = this.#kindOf(groupId);
+    if (kind !== undefined) {
+      const { membersCount, protocolType, state } = kind.summary(groupId);
+      return { groupId, type: kind.type, protocolType, state, membersCount };
+    }
+    const { members, protocolType, state } = this.#groups.get(groupId) as Group;
+    return { groupId, type: "classic", protocolType, state, membersCount: members.size };
+  }
+
+  idsOf(type: GroupType): Iterable<string> {
+    if (type !== "classic") return this.#kinds.find((kind) => kind.type === type)?.ids() ?? [];
+    const ids = this.#groups.ids();
+    const hasKinds = this.#kinds.some(({ size }) => size > 0);
+    return hasKinds ? ids.filter((id) => this.#kindOf(id) === undefined) : ids;
+  }
+
+  /** Like `reads`, for a group of any type. A subscription outlasts the last member. */
+  follows(groupId: string, topic: string): boolean {
+    const { topics } = this.beginningOf(groupId);
+    if (topics?.some(([name, leftMs]) => name === topic && leftMs === 0)) return true;
+    return this.#kindOf(groupId)?.reads?.(groupId, topic) ?? this.reads(groupId, topic);
+  }
+
+  /** Whether a classic group has the assignor of streams, or their commits in a topic that `counts`. */
+  hasStreamsMarks(groupId: string, counts: (topic: string) => boolean): boolean {
+    const group = this.#groups.get(groupId);
+    if (group === undefined) return false;
+    if (group.protocolName === ASSIGNOR_NAME) return true;
+    return group.offsets.some((topic, value) => isApplicationCommit(value) && counts(topic));
   }
 
   /** The classic and consumer groups that have members or offsets. */

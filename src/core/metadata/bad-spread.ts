@@ -1,28 +1,32 @@
 /** Finds the replicas and voters that share a rack or a machine without need. */
 import { type BrokerId, sortedIds } from "../model/ids.ts";
 import { Topology } from "../placement/spread.ts";
+import { derived } from "./derived.ts";
 import type { MetadataImage } from "./image.ts";
 import { placeOf } from "./machines.ts";
 import { partitionHosts } from "./node-roles.ts";
 import { drainingBrokers, isActive } from "./reassignment-job.ts";
 
 /** The number of badly spread partitions, for each topic that has some. Moving ones do not count. */
-export function badlySpreadTopics(image: MetadataImage): ReadonlyMap<string, number> {
-  const draining = drainingBrokers(image.reassignmentJob);
-  const topology = new Topology(
-    partitionHosts(image)
-      .filter(({ id }) => !draining.includes(id))
-      .map(placeOf),
-  );
-  const found = new Map<string, number>();
-  for (const { name, partitions } of image.topics.values()) {
-    for (const { adding, removing, replicas } of partitions) {
-      if (adding.length + removing.length > 0 || !topology.isBadlySpread(replicas)) continue;
-      found.set(name, (found.get(name) ?? 0) + 1);
+export const badlySpreadTopics = derived(
+  ["topics", "brokers", "reassignmentJob"],
+  (image): ReadonlyMap<string, number> => {
+    const draining = drainingBrokers(image.reassignmentJob);
+    const topology = new Topology(
+      partitionHosts(image)
+        .filter(({ id }) => !draining.includes(id))
+        .map(placeOf),
+    );
+    const found = new Map<string, number>();
+    for (const { name, partitions } of image.topics.values()) {
+      for (const { adding, removing, replicas } of partitions) {
+        if (adding.length + removing.length > 0 || !topology.isBadlySpread(replicas)) continue;
+        found.set(name, (found.get(name) ?? 0) + 1);
+      }
     }
-  }
-  return found;
-}
+    return found;
+  },
+);
 
 /** During a job or after a repair: whether a replica on this broker would spread a partition better. */
 export function awaitsSpread(image: MetadataImage, id: BrokerId): boolean {

@@ -2,6 +2,7 @@
 import { effectiveGroupConfig, type GroupConfig, withLetterTopic } from "../config/group-config.ts";
 import type { ConfigSources } from "../config/values.ts";
 import type { BrokerId } from "../model/ids.ts";
+import { derived } from "./derived.ts";
 import type { MetadataImage } from "./image.ts";
 import { configResource } from "./image-configs.ts";
 
@@ -25,12 +26,12 @@ export function groupSources(
 }
 
 /** The ids of the groups that have overrides. Such a group need not exist. */
-export function configuredGroups({ configs }: MetadataImage): string[] {
+export const configuredGroups = derived(["configs"], ({ configs }): readonly string[] => {
   const prefix = configResource("group", "");
   return [...configs.keys()]
     .filter((id) => id.startsWith(prefix))
     .map((id) => id.slice(prefix.length));
-}
+});
 
 /** All groups without overrides share one entry. Clients choose the ids, so those are no keys. */
 type Cached = Map<ConfigSources["group"], GroupConfig>;

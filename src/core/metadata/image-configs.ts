@@ -23,7 +23,7 @@ export function configResource(resource: ConfigResourceType, name: string): stri
 
 /** `properties` are the static properties of the calling broker. */
 export function topicSources(
-  image: MetadataImage,
+  image: Pick<MetadataImage, "configs">,
   topic: string,
   properties: ReadonlyMap<string, string>,
 ): ConfigSources {
@@ -45,7 +45,7 @@ export function minIsrOf(image: MetadataImage, topic: string, replicas: Replicas
 }
 
 /** The topic's configured value, for callers that process many of its partitions. */
-export function configuredMinIsr(image: MetadataImage, topic: string): number {
+export function configuredMinIsr(image: Pick<MetadataImage, "configs">, topic: string): number {
   return configNumber("topic", MIN_INSYNC_REPLICAS, topicSources(image, topic, NO_PROPERTIES));
 }
 

@@ -7,6 +7,7 @@ import {
   queueOfLetterTopic,
 } from "../model/dead-letters.ts";
 import { DEAD_LETTERS_METADATA_VERSION } from "../model/metadata-version.ts";
+import { derived } from "./derived.ts";
 import type { MetadataImage } from "./image.ts";
 import { configResource } from "./image-configs.ts";
 
@@ -46,12 +47,12 @@ export function letterOriginsOf(image: Known): LetterOrigins {
 }
 
 /** The queues whose default dead-letter topic exists, even if their group does not. */
-export function queuesWithLetters({ configs, topicIds }: Known): string[] {
-  return [...topicIds.keys()].filter(isDefaultLetterTopic).flatMap((name) => {
-    const groupId = letterOriginOf({ configs, topicIds }, name)?.groupId;
+export const queuesWithLetters = derived(["topicIds", "configs"], (image): readonly string[] =>
+  [...image.topicIds.keys()].filter(isDefaultLetterTopic).flatMap((name) => {
+    const groupId = letterOriginOf(image, name)?.groupId;
     return groupId !== undefined && defaultLetterTopic(groupId) === name ? [groupId] : [];
-  });
-}
+  }),
+);
 
 /** Whether the topic exists, and a letter of `source` would be readable only with the right to read `source`. */
 export function takesLettersOf(image: MetadataImage, name: string, source: string): boolean {

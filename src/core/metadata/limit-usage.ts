@@ -11,6 +11,7 @@ import {
   type TopicLimitDescription,
   violationsOf,
 } from "../model/topic-limits.ts";
+import { derived } from "./derived.ts";
 import type { MetadataImage } from "./image.ts";
 import { configResource } from "./image-configs.ts";
 import type { PartitionState } from "./records.ts";
@@ -21,13 +22,19 @@ export type Settings = ReadonlyMap<string, string>;
 const LISTED_VIOLATIONS_COUNT = 2_000;
 
 /** The brokers need these topics, so no limit or quota may keep them from being created. */
-export function isBrokersTopic({ metadataVersion }: MetadataImage, name: string): boolean {
+export function isBrokersTopic(
+  { metadataVersion }: Pick<MetadataImage, "metadataVersion">,
+  name: string,
+): boolean {
   return (
     name === SCHEMAS_TOPIC || isDefaultLetterTopic(name) || isInternalTopic(name, metadataVersion)
   );
 }
 
-export function limitsOf(image: MetadataImage, name: string): TopicLimit[] {
+export function limitsOf(
+  image: Pick<MetadataImage, "metadataVersion" | "topicLimits">,
+  name: string,
+): TopicLimit[] {
   const limits: TopicLimit[] = [];
   if (image.topicLimits.size === 0 || isBrokersTopic(image, name)) return limits;
   for (let length = name.length; length >= 0; length--) {
@@ -44,7 +51,7 @@ export function replicationFactorOf({ adding, removing, replicas }: PartitionSta
 
 /** The longest on any broker, because each broker can have dynamic defaults of its own. */
 export function longestRetention(
-  image: MetadataImage,
+  image: Pick<MetadataImage, "brokers" | "configs">,
   name: string,
   properties: Settings,
   settingsOf = (id: string): Settings | undefined => image.configs.get(id),
@@ -61,37 +68,37 @@ export function longestRetention(
 }
 
 /** Ordered by prefix. */
-export function describeTopicLimits(
-  image: MetadataImage,
-  properties: Settings,
-): TopicLimitDescription[] {
-  type Usage = {
-    partitionsCount: number;
-    readonly found: { topic: string | null; message: string }[];
-  };
-  const usages = new Map<TopicLimit, Usage>();
-  for (const limit of image.topicLimits.values())
-    usages.set(limit, { partitionsCount: 0, found: [] });
-  for (const { name, partitions } of image.topics.values()) {
-    const limits = limitsOf(image, name);
-    if (limits.length === 0) continue;
-    const facts = {
-      replicationFactor: Math.min(...partitions.map(replicationFactorOf)),
-      retentionMs: longestRetention(image, name, properties),
+export const describeTopicLimits = derived(
+  ["topics", "topicLimits", "configs", "brokers", "metadataVersion"],
+  (image, properties: Settings): readonly TopicLimitDescription[] => {
+    type Usage = {
+      partitionsCount: number;
+      readonly found: { topic: string | null; message: string }[];
     };
-    for (const limit of limits) {
-      const usage = usages.get(limit) as Usage;
-      usage.partitionsCount += partitions.length;
-      for (const { message } of violationsOf(limit, facts))
-        usage.found.push({ topic: name, message });
+    const usages = new Map<TopicLimit, Usage>();
+    for (const limit of image.topicLimits.values())
+      usages.set(limit, { partitionsCount: 0, found: [] });
+    for (const { name, partitions } of image.topics.values()) {
+      const limits = limitsOf(image, name);
+      if (limits.length === 0) continue;
+      const facts = {
+        replicationFactor: Math.min(...partitions.map(replicationFactorOf)),
+        retentionMs: longestRetention(image, name, properties),
+      };
+      for (const limit of limits) {
+        const usage = usages.get(limit) as Usage;
+        usage.partitionsCount += partitions.length;
+        for (const { message } of violationsOf(limit, facts))
+          usage.found.push({ topic: name, message });
+      }
     }
-  }
-  const described = [...usages].map(([limit, { found, partitionsCount }]) => {
-    for (const { message } of violationsOf(limit, { partitionsCount }))
-      found.push({ topic: null, message });
-    found.sort((left, right) => compareText(left.topic ?? "", right.topic ?? ""));
-    const violations = found.slice(0, Math.floor(LISTED_VIOLATIONS_COUNT / usages.size));
-    return { ...limit, partitionsCount, violationsCount: found.length, violations };
-  });
-  return described.sort((left, right) => compareText(left.prefix, right.prefix));
-}
+    const described = [...usages].map(([limit, { found, partitionsCount }]) => {
+      for (const { message } of violationsOf(limit, { partitionsCount }))
+        found.push({ topic: null, message });
+      found.sort((left, right) => compareText(left.topic ?? "", right.topic ?? ""));
+      const violations = found.slice(0, Math.floor(LISTED_VIOLATIONS_COUNT / usages.size));
+      return { ...limit, partitionsCount, violationsCount: found.length, violations };
+    });
+    return described.sort((left, right) => compareText(left.prefix, right.prefix));
+  },
+);

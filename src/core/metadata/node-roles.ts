@@ -10,7 +10,9 @@ export function isControllerOnly(node: Pick<BrokerRegistration, "directories">):
 }
 
 /** The registered nodes that can hold replicas, fenced or not. */
-export function partitionHosts(image: MetadataImage): readonly BrokerRegistration[] {
+export function partitionHosts(
+  image: Pick<MetadataImage, "brokers">,
+): readonly BrokerRegistration[] {
   return [...image.brokers.values()].filter((node) => !isControllerOnly(node));
 }
 

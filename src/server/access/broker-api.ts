@@ -134,8 +134,14 @@ export interface BrokerApi {
   ): Promise<readonly DescribedProducers[]>;
   /** The queues that keep records of these topics beyond their retention. */
   describeRetentionHolds(topics: readonly string[]): Promise<readonly RetentionHold[]>;
-  /** The contents of each directory in `log.dirs`. With `replicasOnly`, the guard may omit the rest. */
-  describeLogDirectories(replicasOnly?: boolean): Promise<readonly DescribedLogDirectory[]>;
+  /**
+   * The contents of each directory in `log.dirs`, or only its replicas of `topics`. With
+   * `replicasOnly`, the guard may omit the rest.
+   */
+  describeLogDirectories(
+    replicasOnly?: boolean,
+    topics?: readonly string[],
+  ): Promise<readonly DescribedLogDirectory[]>;
   /** Starts moves between log directories. Returns one result per item, without waiting. */
   moveReplicas(items: readonly MoveReplicaOne[]): Promise<readonly (ItemError | undefined)[]>;
   initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }>;

@@ -8,6 +8,7 @@ import type {
   ControllerRequests,
   ItemError,
 } from "../../core/metadata/commands.ts";
+import { derived } from "../../core/metadata/derived.ts";
 import type { BrokerRegistration, MetadataImage } from "../../core/metadata/image.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -99,6 +100,19 @@ const NO_LOGINS: LoginFacts = { staticUsers: new Set(), takesTokens: false };
 function securityDisabled(): OttlaError {
   return new OttlaError("SECURITY_DISABLED", "the broker has no authorizer, so it has no ACLs");
 }
+
+/** The brokers with replicas of the topics that a view leaves out. */
+const brokersBeyond = derived(
+  ["topics"],
+  (view, all: MetadataImage["topics"]): ReadonlySet<BrokerId> => {
+    const ids = new Set<BrokerId>();
+    for (const { id, partitions } of all.values()) {
+      if (view.topics.has(id)) continue;
+      for (const { replicas } of partitions) for (const each of replicas) ids.add(each);
+    }
+    return ids;
+  },
+);
 
 /** The operations that have a method in the class. Every other one goes unchanged to its rule. */
 type Own =
@@ -282,12 +296,7 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
     const view = this.#guard?.rights.view();
     if (view === undefined) return new Set();
     if (!this.allows("describe", "cluster")) return new Set(view.brokers.keys());
-    const ids = new Set<BrokerId>();
-    for (const { id, partitions } of this.#unguarded.image().topics.values()) {
-      if (view.topics.has(id)) continue;
-      for (const { replicas } of partitions) for (const each of replicas) ids.add(each);
-    }
-    return ids;
+    return brokersBeyond(view, this.#unguarded.image().topics);
   }
 
   /**

@@ -554,8 +554,12 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     return this.#queues.holds.describe(topics);
   }
 
-  describeLogDirectories(): Promise<readonly DescribedLogDirectory[]> {
-    return this.#lifecycle.moves.describe();
+  describeLogDirectories(
+    _replicasOnly?: boolean,
+    topics?: readonly string[],
+  ): Promise<readonly DescribedLogDirectory[]> {
+    const { topicIds } = this.image();
+    return this.#lifecycle.moves.describe(topics?.flatMap((name) => topicIds.get(name) ?? []));
   }
 
   moveReplicas(
@@ -575,10 +579,9 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
 
   trafficTotals(): TrafficTotals {
     const { logs, replicas } = this.#lifecycle;
-    const divergedCount = [...replicas.hosts()].filter((host) => host.follower?.isDiverged).length;
     return {
       fullDirectories: logs.fullDirectories,
-      divergedCount,
+      divergedCount: replicas.divergedCount,
       saturation: this.health().saturation,
       setAside: this.#lifecycle.setAside,
       ...this.#traffic.totals(),

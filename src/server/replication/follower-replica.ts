@@ -33,6 +33,8 @@ export interface FollowerReplicaOptions {
   readonly divergesAt: () => Offset | undefined;
   /** Whether an unclean election may have dropped records below the high watermark. */
   readonly mayLoseCommitted: () => boolean;
+  /** Called when `isDiverged` becomes true. */
+  readonly onDiverged: () => void;
   /** Whether a reassignment is adding this replica. */
   readonly isBeingAdded: () => boolean;
   readonly wasMirrored: () => boolean;
@@ -309,6 +311,7 @@ export class FollowerReplica implements ReadableReplica {
       });
     }
     this.#isDiverged = !unclean;
+    if (this.#isDiverged) this.#options.onDiverged();
     return unclean;
   }
 

@@ -71,6 +71,7 @@ export interface ReplicaOwner extends TierOwner {
   readonly metadataIndex: LogIndex;
   /** Whether an unclean election may have dropped committed records of this topic. */
   mayLoseCommitted(host: ReplicaHost): boolean;
+  onDiverged(host: ReplicaHost): void;
 }
 
 export interface ReplicaHostOptions {
@@ -592,6 +593,7 @@ export class ReplicaHost {
       leaderEpoch: state.leaderEpoch,
       highWatermark: this.#highWatermark,
       mayLoseCommitted: () => this.#owner.mayLoseCommitted(this),
+      onDiverged: () => this.#owner.onDiverged(this),
       divergesAt: () => this.#tier.divergesAt(log),
       isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
       wasMirrored: () => this.#owner.topicOf(this.name)?.mirror !== undefined,

@@ -108,6 +108,8 @@ export class ReplicaManager implements ReplicaOwner {
   /** The replicas of partitions that have no leader. Heartbeats report them, without a scan of all. */
   readonly leaderless = new Set<ReplicaHost>();
   readonly #hosts = new Map<TopicId, Map<PartitionIndex, ReplicaHost>>();
+  /** Includes replicas that have recovered or were removed since `divergedCount` was last read. */
+  readonly #diverged = new Set<ReplicaHost>();
   /** The unknown replicas that were logged. */
   readonly #keptStrays = new Set<string>();
   readonly #removals = new Map<string, Promise<void>>();
@@ -180,6 +182,19 @@ export class ReplicaManager implements ReplicaOwner {
 
   *hosts(): IterableIterator<ReplicaHost> {
     for (const partitions of this.#hosts.values()) yield* partitions.values();
+  }
+
+  hostsOf(topicId: TopicId): readonly ReplicaHost[] {
+    return [...(this.#hosts.get(topicId)?.values() ?? [])];
+  }
+
+  /** The followers that have committed records which their leader lacks. */
+  get divergedCount(): number {
+    for (const host of this.#diverged) {
+      const isHosted = this.get(host.name.topicId, host.name.partition) === host;
+      if (!isHosted || !host.follower?.isDiverged) this.#diverged.delete(host);
+    }
+    return this.#diverged.size;
   }
 
   /** Whether any replica has failed without the controller knowing yet. */
@@ -368,6 +383,10 @@ export class ReplicaManager implements ReplicaOwner {
 
   onPaused(host: ReplicaHost): void {
     this.#reports.failed(host.name);
+  }
+
+  onDiverged(host: ReplicaHost): void {
+    this.#diverged.add(host);
   }
 
   mayLoseCommitted(host: ReplicaHost): boolean {

@@ -2,6 +2,7 @@
  * The records that an application could not use. Each is kept in the form of a dead letter, with its
  * reason in the header `ottla.dlq.error.name`.
  */
+import { KEPT_SUFFIX } from "../../core/model/streams-marks.ts";
 
 export const KEPT_REASONS = ["late", "wrong-time", "null", "unmatched", "wrong-partition"] as const;
 export type KeptReason = (typeof KEPT_REASONS)[number];
@@ -29,7 +30,7 @@ export const KEPT_TOPIC = {
   },
 } as const;
 
-export const KEPT_SUFFIX = "-streams.kept";
+export { KEPT_SUFFIX };
 
 export function keptTopicOf(applicationId: string): string {
   return `${applicationId}${KEPT_SUFFIX}`;

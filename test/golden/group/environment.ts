@@ -140,7 +140,9 @@ export class GroupEnvironment {
         shard.describe(this.#call([]), groupId);
         return;
       case "list":
-        for (const { groupId: id, state, protocolType, membersCount } of shard.list()) {
+        for (const { groupId: id, state, protocolType, membersCount } of shard
+          .groupIds()
+          .map((each) => shard.listed(each))) {
           this.#lines.push(`${id} ${state} type=${protocolType} members=${membersCount}`);
         }
         return;

@@ -125,7 +125,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     describeProducers: (...call) => api.describeProducers(...call),
     moveReplicas: (items) => api.moveReplicas(items),
     describeRetentionHolds: (topics) => api.describeRetentionHolds(topics),
-    describeLogDirectories: () => api.describeLogDirectories(),
+    describeLogDirectories: (...call) => api.describeLogDirectories(...call),
     initProducerId: () => api.initProducerId(),
     takeCut: (...call) => api.takeCut(...call),
     describeBackups: (...call) => api.describeBackups(...call),

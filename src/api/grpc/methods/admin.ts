@@ -3,6 +3,7 @@
 import { plainValue } from "../../../core/config/units.ts";
 import type { ConfigOperation, QuorumDescription } from "../../../core/metadata/commands.ts";
 import { configuredGroups } from "../../../core/metadata/group-configs.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
 import type { ConfigResourceType } from "../../../core/metadata/records.ts";
 import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
 import { withoutSecrets } from "../../../core/metadata/secret-configs.ts";
@@ -17,6 +18,7 @@ import type { ConfigResourceName } from "../../../server/operations/admin/admin-
 import type { IsolationLevel } from "../../../server/operations/fetch/fetch-api.ts";
 import { brokerReports, clusterFacts, PATIENCE_MS } from "../../services/gateway/cluster-facts.ts";
 import { clusterProblems } from "../../services/inspect/cluster-problems.ts";
+import { replicaSum } from "../../services/inspect/replica-sum.ts";
 import { checkCount, checkName, checkNumber, checkRepeats } from "../calls/checks.ts";
 import { type AdminCall, methodsOf } from "../calls/method.ts";
 import { errorMessage, invalid } from "../calls/status.ts";
@@ -95,7 +97,7 @@ async function metadata(
   const live = broker.liveBrokers();
   const liveIds = new Set(live.map(({ id }) => id));
   const image = broker.image();
-  const all = names.length === 0 && !request.noTopics ? [...image.topics.values()] : [];
+  const all = names.length === 0 && !request.noTopics ? topicsIn(image, request.only) : [];
   return {
     clusterId: image.clusterId,
     controllerId: broker.controllerId(),
@@ -108,6 +110,19 @@ async function metadata(
     nowMs: request.includeTime ? Math.floor(ports.clock.wallMs()) : null,
     isTimeUnconfirmed: (request.includeTime && ports.clock.isUnconfirmed) || null,
   };
+}
+
+function topicsIn(
+  image: MetadataImage,
+  only: In.TopicSelection | undefined,
+): readonly TopicImage[] {
+  const names = selected(only);
+  return names?.flatMap((name) => topicByName(image, name) ?? []) ?? [...image.topics.values()];
+}
+
+/** Undefined means all topics. */
+function selected(only: In.TopicSelection | undefined): readonly string[] | undefined {
+  return only ? [...new Set(checkCount("only.topics", only.topics))] : undefined;
 }
 
 /** Lists the brokers even without a quorum, which is when an operator needs them most. */
@@ -370,7 +385,16 @@ async function describeLogDirs(
   request: In.DescribeLogDirsRequest,
   { broker }: AdminCall,
 ): Promise<Out.DescribeLogDirsResponse> {
-  const directories = await broker.describeLogDirectories(request.replicasOnly ?? false);
+  const { only, replicasOnly = false, summed } = request;
+  const directories = await broker.describeLogDirectories(replicasOnly, selected(only));
+  if (summed) {
+    const sums = directories.map((each) => ({
+      ...each,
+      replicas: [],
+      sum: replicaSum(each.replicas),
+    }));
+    return { logDirs: sums };
+  }
   const image = broker.image();
   const logDirs = directories.map((each) => ({
     ...each,

@@ -1,7 +1,7 @@
 /** Administration of consumer groups: the unary methods of the Groups service. */
 
 import type { DescribedGroup, GroupError } from "../../../core/group/calls.ts";
-import { GROUP_STATES } from "../../../core/group/calls.ts";
+import { GROUP_STATES, GROUP_TYPES } from "../../../core/group/calls.ts";
 import { MIRRORED_GROUPS_COUNT } from "../../../core/group/mirrored.ts";
 import { decodeRanges } from "../../../core/group/share/records.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
@@ -60,12 +60,25 @@ async function listGroups(
       throw invalid("states", state, `expected one of ${GROUP_STATES.join(", ")}`);
     return known;
   });
-  const { error, groups, lacksCoordinator } = broker.listGroups({ states });
+  const { search } = request;
+  const listed = broker.listGroups({ states, ...(search && searchFrom(search)) });
   return {
-    error: errorMessage(error),
-    lacksCoordinator,
-    groups: groups.map((group) => ({ members: group.membersCount, ...group })),
+    error: errorMessage(listed.error),
+    lacksCoordinator: listed.lacksCoordinator,
+    omitted: search ? (listed.omittedCount ?? 0) : undefined,
+    hasHiddenGroups: listed.hasHiddenGroups,
+    groups: listed.groups.map((group) => ({ members: group.membersCount, ...group })),
   };
+}
+
+function searchFrom({ limit, streams, text, topic, type }: In.GroupSearch) {
+  const types = GROUP_TYPES.filter((each) => each === (type ?? each));
+  if (types.length === 0)
+    throw invalid("search.type", type, `expected one of ${GROUP_TYPES.join(", ")}`);
+  // The text is compared with every group's id.
+  if (text !== undefined && text.length > LIMITS.groupIdCharacters)
+    throw invalid("search.text", text, `expected at most ${LIMITS.groupIdCharacters} characters`);
+  return { types, text, topic, streams, limit };
 }
 
 async function describeGroups(

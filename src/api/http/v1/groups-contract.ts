@@ -40,7 +40,12 @@ export const GroupsQuery = z.strictObject({
   search,
   state: GroupState.optional(),
   type: GroupType.optional(),
-  topic: z.string().optional().describe("Only groups that read this topic, with their lag in it"),
+  topic: z
+    .string()
+    .optional()
+    .describe(
+      "Only groups that subscribe to this topic or have an offset in it, with their lag in it",
+    ),
 });
 
 export const GroupSummary = z.object({

@@ -1,3 +1,5 @@
+import { compareText } from "../../../core/base/text.ts";
+import { derived } from "../../../core/metadata/derived.ts";
 import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { isInternalTopic } from "../../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../../server/operations/schema-log.ts";
@@ -8,3 +10,12 @@ export function countsAsInternal(name: string, metadataVersion: number): boolean
     name === SCHEMAS_TOPIC || isDefaultLetterTopic(name) || isInternalTopic(name, metadataVersion)
   );
 }
+
+/** The sorted names of all topics, and of those that do not count as internal. */
+export const topicNames = derived(["topicIds", "metadataVersion"], (image) => {
+  const all: readonly string[] = [...image.topicIds.keys()].sort(compareText);
+  const ordinary: readonly string[] = all.filter(
+    (name) => !countsAsInternal(name, image.metadataVersion),
+  );
+  return { all, ordinary };
+});

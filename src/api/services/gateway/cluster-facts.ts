@@ -7,6 +7,7 @@ import {
   loneFounders,
 } from "../../../core/metadata/bad-spread.ts";
 import type { QuorumDescription } from "../../../core/metadata/commands.ts";
+import { derived } from "../../../core/metadata/derived.ts";
 import { differingSettings } from "../../../core/metadata/differing-settings.ts";
 import { configuredMinIsr } from "../../../core/metadata/image-configs.ts";
 import { mirrorOf } from "../../../core/metadata/mirrors.ts";
@@ -17,6 +18,8 @@ import { listUncopied } from "../../../core/model/uncopied.ts";
 import type { TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
+import { tally, withoutSilent } from "../inspect/cluster-tally.ts";
+import { partitionFaults } from "../inspect/partition-faults.ts";
 
 /** Operators look at the cluster during an outage, so a silent peer may cost only this long. */
 export const PATIENCE_MS = 1_000;
@@ -62,6 +65,20 @@ export async function brokerReports(
   return { totals, refusals, silentIds };
 }
 
+/** The console asks every second, and all of this changes only with the metadata or the silent brokers. */
+const surveyOf = derived(
+  ["topics", "configs", "brokers", "reassignmentJob"],
+  (image, ...silentIds: readonly number[]) => {
+    const topics = withoutSilent([...image.topics.values()], silentIds);
+    const minIsrOf = (topic: string): number => configuredMinIsr(image, topic);
+    return {
+      tally: tally(topics),
+      faults: partitionFaults(topics, minIsrOf, badlySpreadTopics(image)),
+      mirrored: new Map([...image.topics].filter(([, { mirror }]) => mirror !== undefined)),
+    };
+  },
+);
+
 export function clusterFacts(
   broker: CallerApi,
   known: {
@@ -72,7 +89,7 @@ export function clusterFacts(
 ) {
   const { quorum, nowMs, reports } = known;
   const image = broker.image();
-  const topics = [...image.topics.values()];
+  const { mirrored, ...survey } = surveyOf(image, ...reports.silentIds);
   const voterIds = quorum?.wantedVoterIds ?? quorum?.voters.map(({ id }) => id) ?? [];
   return {
     // Only a caller that may describe the cluster can ask the quorum.
@@ -81,10 +98,8 @@ export function clusterFacts(
       : broker.controllerId() >= 0,
     brokers: [...image.brokers.values()].sort((left, right) => left.id - right.id),
     silentIds: reports.silentIds,
-    topics,
-    minIsrOf: (topic: string) => configuredMinIsr(image, topic),
+    ...survey,
     reports: reports.totals,
-    badlySpreadTopics: badlySpreadTopics(image),
     badlySpreadVoters: badlySpreadVoters(image, voterIds),
     voters: quorum && {
       ids: voterIds,
@@ -95,8 +110,10 @@ export function clusterFacts(
     storedVoterIds: broker.allows("describe", "cluster") ? image.voters?.ids : undefined,
     differingSettings: broker.allows("describe", "cluster") ? differingSettings(image) : [],
     repairWait: quorum?.repairWait,
-    mirrors: mirrorsAmong(broker, topics, nowMs),
-    uncopied: broker.allows("describe", "cluster") ? listUncopied(mirrorsState(image, nowMs)) : [],
+    mirrors: mirrorsAmong(broker, [...mirrored.values()], nowMs),
+    uncopied: broker.allows("describe", "cluster")
+      ? listUncopied(mirrorsState({ ...image, topics: mirrored }, nowMs))
+      : [],
   };
 }
 

@@ -1,7 +1,7 @@
 /** Says in sentences what is wrong with a cluster, the most serious problem first. */
 
 import type { ClusterProblem, MirrorDescription } from "../../../client/index.ts";
-import { compareText, count, named } from "../../../core/base/text.ts";
+import { count, named } from "../../../core/base/text.ts";
 import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
 import { subjectOf, type Uncopied } from "../../../core/model/uncopied.ts";
 import {
@@ -10,12 +10,7 @@ import {
   setAsideProblem,
   silenceProblem,
 } from "./broker-conditions.ts";
-import {
-  type BrokerState,
-  type PartitionState,
-  type TopicState,
-  withoutSilent,
-} from "./cluster-tally.ts";
+import type { BrokerState } from "./cluster-tally.ts";
 import {
   type DifferingSetting,
   settingProblems,
@@ -23,6 +18,7 @@ import {
   voterProblems,
 } from "./fragile-cluster.ts";
 import { span } from "./group-wording.ts";
+import { type Affected, applicationsFirst, type PartitionFaults } from "./partition-faults.ts";
 
 export interface ClusterState {
   readonly hasController: boolean;
@@ -30,15 +26,11 @@ export interface ClusterState {
   readonly brokers: readonly (BrokerState & { readonly directories?: readonly string[] })[];
   /** The brokers that are not fenced, and do not answer. Default: none. */
   readonly silentIds?: readonly number[];
-  readonly topics: readonly TopicState[];
-  /** The topic's `min.insync.replicas`. */
-  readonly minIsrOf: (topic: string) => number;
+  readonly faults: PartitionFaults;
   /** What each broker says about itself. Default: nothing. */
   readonly reports?: ReadonlyMap<number, BrokerReport | undefined>;
   readonly mirrors?: readonly Pick<MirrorDescription, "topic" | "state" | "stale">[];
   readonly uncopied?: readonly Uncopied[];
-  /** The number of badly spread partitions, by topic. */
-  readonly badlySpreadTopics?: ReadonlyMap<string, number>;
   readonly badlySpreadVoters?: readonly number[];
   readonly voters?: VoterState | undefined;
   /** Known without a controller. Undefined while the properties name the voters. */
@@ -58,9 +50,8 @@ interface BrokerReport {
 
 const NAMED_COUNT = 5;
 
-export function clusterProblems(reported: ClusterState): readonly ClusterProblem[] {
-  const { silentIds = [] } = reported;
-  const state = { ...reported, topics: withoutSilent(reported.topics, silentIds) };
+export function clusterProblems(state: ClusterState): readonly ClusterProblem[] {
+  const { badlySpreadVoters = [], faults, repairWait, silentIds = [] } = state;
   const problems: ClusterProblem[] = [];
   if (!state.hasController) {
     const voters = state.storedVoterIds ? named("voter", state.storedVoterIds) : "the voters";
@@ -91,12 +82,12 @@ export function clusterProblems(reported: ClusterState): readonly ClusterProblem
   };
   partitions(
     { kind: "offline-partitions", severity: "error" },
-    affected(state, ({ leader }) => leader < 0),
+    faults.offline,
     `no leader${silentIds.length > 0 ? " that answers" : ""}: reads and writes fail until a replica is back.`,
   );
   partitions(
     { kind: "under-min-isr", severity: "error" },
-    underMinIsr(state),
+    faults.underMinIsr,
     "fewer in-sync replicas than min.insync.replicas: writes with acks=all fail, and new records stay unreadable.",
   );
   const mirrors = (
@@ -136,7 +127,7 @@ export function clusterProblems(reported: ClusterState): readonly ClusterProblem
   }
   partitions(
     { kind: "under-replicated", severity: "warning" },
-    affected(state, ({ isr, leader, replicas }) => leader >= 0 && isr.length < replicas.length),
+    faults.underReplicated,
     "replicas that are out of sync, so fewer further failures can be tolerated.",
   );
   mirrors(
@@ -144,17 +135,9 @@ export function clusterProblems(reported: ClusterState): readonly ClusterProblem
     state.mirrors?.filter(({ stale }) => stale),
     "stale: the copier is down, cannot read the source, or is falling behind.",
   );
-  const {
-    badlySpreadTopics = new Map<string, number>(),
-    badlySpreadVoters = [],
-    repairWait,
-  } = state;
   partitions(
     { kind: "replicas-not-spread", severity: "warning" },
-    {
-      names: [...badlySpreadTopics.keys()].sort(applicationsFirst),
-      partitionsCount: [...badlySpreadTopics.values()].reduce((sum, one) => sum + one, 0),
-    },
+    faults.badlySpread,
     'replicas that share a rack or a machine without need, so one failure can stop writes. Run "ottla cluster rebalance".',
   );
   if (badlySpreadVoters.length > 0) {
@@ -188,39 +171,4 @@ function firstFew(names: readonly string[]): { text: string; topics: readonly st
   const restCount = names.length - topics.length;
   const more = restCount > 0 ? ` and ${count(restCount, "more topic")}` : "";
   return { text: topics.join(", ") + more, topics };
-}
-
-interface Affected {
-  readonly names: readonly string[];
-  readonly partitionsCount: number;
-}
-
-/** Partitions that have a leader and cannot acknowledge a write with acks=all. */
-export function underMinIsr(state: ClusterState): Affected {
-  return affected(
-    state,
-    ({ adding = [], isr, leader, replicas }, topic) =>
-      leader >= 0 &&
-      isr.length < replicas.length - adding.length &&
-      isr.length < state.minIsrOf(topic),
-  );
-}
-
-function affected(
-  { topics }: ClusterState,
-  holds: (partition: PartitionState, topic: string) => boolean,
-): Affected {
-  const names: string[] = [];
-  let partitionsCount = 0;
-  for (const { name, partitions } of topics) {
-    const { length } = partitions.filter((partition) => holds(partition, name));
-    if (length > 0) names.push(name);
-    partitionsCount += length;
-  }
-  return { names: names.sort(applicationsFirst), partitionsCount };
-}
-
-/** Internal topics begin with an underscore, and would otherwise fill the few named places. */
-function applicationsFirst(left: string, right: string): number {
-  return Number(left.startsWith("_")) - Number(right.startsWith("_")) || compareText(left, right);
 }

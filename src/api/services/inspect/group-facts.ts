@@ -1,5 +1,6 @@
 /** Collects the state of a group from its coordinator and from the partition leaders. */
 
+import { fewAtOnce } from "../../../client/admin/few-at-once.ts";
 import {
   keyOf,
   LEADER_MS,
@@ -93,9 +94,6 @@ export async function findGroup(
   }
 }
 
-/** How many groups have their offsets fetched at a time. */
-const AT_ONCE_COUNT = 20;
-
 interface Standing extends GroupPositions {
   readonly group: GroupDescription;
 }
@@ -107,7 +105,7 @@ export async function groupFacts(
   nowMs = Date.now(),
 ): Promise<readonly GroupFacts[]> {
   const groups = await admin.describeGroups(groupIds);
-  return await withLogs(admin, await inTurns(groups, (group) => standingOf(admin, group)), nowMs);
+  return await withLogs(admin, await fewAtOnce(groups, (group) => standingOf(admin, group)), nowMs);
 }
 
 /** For a list. A group that was just deleted, is hidden or has lost its coordinator is left out. */
@@ -120,8 +118,8 @@ export async function availableFacts(
     admin.describeGroups(ids, { timeoutMs }).catch(ifUnavailable);
   const groups =
     (await describe(groupIds)) ??
-    (await inTurns(groupIds, (id) => describe([id]))).flatMap((found) => found ?? []);
-  const standings = await inTurns(groups, (group) =>
+    (await fewAtOnce(groupIds, (id) => describe([id]))).flatMap((found) => found ?? []);
+  const standings = await fewAtOnce(groups, (group) =>
     standingOf(admin, group, timeoutMs).catch(ifUnavailable),
   );
   const known = standings.filter((each) => each !== undefined);
@@ -134,17 +132,6 @@ function ifUnavailable(thrown: unknown): undefined {
   const { code, retriable } = toOttlaError(thrown);
   if (retriable || code === "GROUP_ID_NOT_FOUND" || code.endsWith("_AUTHORIZATION_FAILED")) return;
   throw thrown;
-}
-
-async function inTurns<Item, Answer>(
-  items: readonly Item[],
-  ask: (item: Item) => Promise<Answer>,
-): Promise<Answer[]> {
-  const answers: Answer[] = [];
-  for (let at = 0; at < items.length; at += AT_ONCE_COUNT) {
-    answers.push(...(await Promise.all(items.slice(at, at + AT_ONCE_COUNT).map(ask))));
-  }
-  return answers;
 }
 
 async function standingOf(
@@ -161,7 +148,8 @@ async function withLogs(
   standings: readonly Standing[],
   nowMs: number,
 ): Promise<readonly GroupFacts[]> {
-  const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
+  const named = await admin.listTopics({ topics: standings.flatMap(topicsNamedBy) });
+  const topics = new Map(named.map((topic) => [topic.name, topic]));
   const wanted = new Map<string, TopicPartition>();
   for (const standing of standings) {
     for (const each of partitionsOf(standing, topics)) wanted.set(keyOf(each), each);
@@ -289,6 +277,15 @@ function partitionsOf(
     names.set(keyOf({ topic, partition }), { topic, partition });
   }
   return [...names.values()].sort(byName);
+}
+
+function topicsNamedBy({ group: { members }, positions, topics }: Standing): readonly string[] {
+  const partitions = [...positions, ...members.flatMap(ownedBy)];
+  return [
+    ...topics,
+    ...members.flatMap((each) => each.topics),
+    ...partitions.map(({ topic }) => topic),
+  ];
 }
 
 function ownedBy({ assignment, revoking = [] }: GroupMemberDescription): readonly TopicPartition[] {

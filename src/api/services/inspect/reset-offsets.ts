@@ -31,8 +31,8 @@ export interface WantedOffset extends TopicPartition {
 
 export interface Reset {
   readonly groupId: string;
-  /** All topics of the cluster. */
-  readonly topics: ReadonlyMap<string, TopicDescription>;
+  /** Describes those of the topics that exist. Default: `admin` asks any broker. */
+  readonly findTopics?: (topics: readonly string[]) => Promise<readonly TopicDescription[]>;
   /** Default: every partition of the group's topics. */
   readonly scopes?: readonly TopicScope[] | undefined;
   /** Replaces `scopes` and `target`. */
@@ -64,14 +64,19 @@ export interface ResetPlan extends Result {
  * `topics` or `previewed`.
  */
 export async function resetOffsets(admin: Admin, reset: Reset): Promise<ResetPlan> {
-  const { groupId, previewed, scopes, target, topics } = reset;
+  const { groupId, previewed, scopes, target } = reset;
+  const { findTopics = (topics) => admin.listTopics({ topics }) } = reset;
   const named = previewed === undefined ? reset.offsets : previewedOffsets(previewed);
   const group = await findGroup(admin, groupId);
   checkEmpty(group);
   const type = group?.type ?? "classic";
   const standing = await admin.describeGroupPositions(groupId, { type });
   const committed = standing.positions;
-  const wanted = named ?? (scopes === undefined ? allOf(reset, standing) : inScope(scopes, topics));
+  const mentioned = [...committed, ...(named ?? scopes ?? [])].map(({ topic }) => topic);
+  const found = await findTopics([...mentioned, ...standing.topics]);
+  const topics = new Map(found.map((topic) => [topic.name, topic]));
+  const wanted =
+    named ?? (scopes === undefined ? allOf(reset, standing, topics) : inScope(scopes, topics));
   if (previewed !== undefined && !wanted.every(metadataIn(topics))) throw outdated(groupId);
   const offsets = await planOf(admin, { wanted, committed, topics, target });
   const preview = previewOf(groupId, offsets, topics);
@@ -164,8 +169,9 @@ function checkEmpty(group: GroupDescription | undefined): void {
 
 /** A partition without an offset belongs to the group too, unless the target is relative to that offset. */
 function allOf(
-  { groupId, target, topics }: Reset,
+  { groupId, target }: Reset,
   { hasHiddenTopics, positions, topics: subscribed }: GroupPositions,
+  topics: ReadonlyMap<string, TopicDescription>,
 ): readonly TopicPartition[] {
   const names = new Set([...positions.map(({ topic }) => topic), ...subscribed]);
   const scopes = [...names]

@@ -1,12 +1,17 @@
 /** What deleting a topic, emptying it, or ending a hold on it would lose. It is read with the caller's rights. */
 
 import { exclusionOf } from "../../../client/admin/hold-admin.ts";
-import type { Admin, GroupListing, TopicDescription } from "../../../client/index.ts";
+import type {
+  Admin,
+  GroupListing,
+  SearchGroupsOptions,
+  TopicDescription,
+} from "../../../client/index.ts";
 import { backlogsOf, deadCount } from "../../../client/queue/admin/letters.ts";
 import { utf8 } from "../../../core/base/bytes.ts";
 import { murmur2 } from "../../../core/base/murmur2.ts";
 import { formatSize } from "../../../core/base/quantities.ts";
-import { count, named } from "../../../core/base/text.ts";
+import { compareText, count, named } from "../../../core/base/text.ts";
 import { queueOfLetterTopic, queueOfRedriveGroup } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { LOSS_KINDS, type LossKind } from "./loss-kinds.ts";
@@ -137,16 +142,22 @@ async function ofSchedules({ admin, deletesTopic, topic }: Subject): Promise<Los
 
 async function ofGroups(subject: Subject): Promise<Loss[]> {
   const { admin, may, topic } = subject;
-  const listed = await admin
-    .listReachableGroups({ patienceMs: PATIENT.timeoutMs })
-    .catch(() => undefined);
-  const groups: Pick<GroupListing, "groupId" | "type">[] = [...(listed?.groups ?? [])];
+  const search = (wanted: SearchGroupsOptions) =>
+    admin.searchGroups({ ...wanted, patienceMs: PATIENT.timeoutMs }).catch(() => undefined);
+  // A queue that does not read the topic may still have its dead letters there.
+  const lists = await Promise.all([search({ topic: topic.name }), search({ type: "share" })]);
+  const byId = new Map(
+    lists.flatMap((list) => list?.groups ?? []).map((one) => [one.groupId, one]),
+  );
+  const groups: Pick<GroupListing, "groupId" | "type">[] = [...byId.values()].sort((left, right) =>
+    compareText(left.groupId, right.groupId),
+  );
   const queues = new Set(groups.flatMap(({ groupId, type }) => (type === "share" ? groupId : [])));
   // Dead letters outlive their queue's group.
   const owner = queueOfLetterTopic(topic.name);
   if (owner !== undefined && !queues.has(owner)) groups.push({ groupId: owner, type: "share" });
-  let isIncomplete = listed?.missing.length !== 0;
-  let isHidden = !(await may("describe", "cluster"));
+  let isIncomplete = lists.some((list) => list?.missing.length !== 0);
+  let isHidden = lists.some((list) => list?.hasHiddenGroups) || !(await may("describe", "cluster"));
   const ofGroup = async ({ groupId, type }: (typeof groups)[number]): Promise<Loss[]> => {
     const marked = queueOfRedriveGroup(groupId);
     if (marked !== undefined && (marked === owner || queues.has(marked))) return [];

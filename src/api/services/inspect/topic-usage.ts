@@ -62,8 +62,9 @@ export async function fetchUsage(
   );
   const sizes = new Map<string, readonly ReplicaUsage[]>();
   const remoteSizes = new Map<string, number>();
+  const sizesCall = { topics: topics.map(({ name }) => name), timeoutMs: PATIENCE_MS };
   const fetchSizes = async (brokerId: number): Promise<void> => {
-    for (const replica of await admin.describeReplicaSizes(brokerId, { timeoutMs: PATIENCE_MS })) {
+    for (const replica of await admin.describeReplicaSizes(brokerId, sizesCall)) {
       const { offsetLag, sizeBytes } = replica;
       const key = keyOf(replica);
       remoteSizes.set(key, replica.remoteSizeBytes ?? 0);

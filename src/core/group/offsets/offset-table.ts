@@ -65,6 +65,14 @@ export class OffsetTable {
     return this.#topics.has(topic);
   }
 
+  /** Whether a committed offset passes the test. */
+  some(test: (topic: string, value: OffsetValue) => boolean): boolean {
+    for (const [topic, partitions] of this.#topics) {
+      for (const { value } of partitions.values()) if (value && test(topic, value)) return true;
+    }
+    return false;
+  }
+
   *entries(): IterableIterator<readonly [topic: string, PartitionIndex, OffsetEntry]> {
     for (const [topic, partitions] of this.#topics) {
       for (const [partition, entry] of partitions) yield [topic, partition, entry];

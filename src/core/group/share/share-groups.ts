@@ -100,6 +100,12 @@ export class ShareGroups implements GroupKind {
     this.#answer<unknown>(token, null, (error) => error);
   }
 
+  reads(groupId: string, topic: string): boolean {
+    const { members, states } = this.#groups.get(groupId) as ShareGroup;
+    if (states.has(this.#options.topics.byName(topic)?.id ?? "")) return true;
+    return members.values().some(({ topics }) => topics.includes(topic));
+  }
+
   summary(groupId: string): GroupSummary {
     const group = this.#groups.get(groupId) as ShareGroup;
     const membersCount = group.members.size;

@@ -4,19 +4,16 @@
  * result, never thrown.
  */
 import type {
-  AnyGroupState,
   DeleteGroupResult,
   DeleteOffsets,
   DescribedGroup,
   GroupError,
-  GroupType,
   Heartbeat,
   HeartbeatResult,
   JoinGroup,
   JoinGroupResult,
   LeaveGroup,
   LeaveGroupResult,
-  ListedGroup,
   OffsetCommit,
   OffsetFetch,
   OffsetFetchResult,
@@ -30,6 +27,7 @@ import type {
   DescribedConsumerGroup,
 } from "../../../core/group/consumer/calls.ts";
 import type { CoordinatorAddress } from "../runtime.ts";
+import type { GroupSearch, SearchedGroups } from "./group-search.ts";
 
 export interface FoundCoordinator {
   readonly error: GroupError | undefined;
@@ -37,18 +35,12 @@ export interface FoundCoordinator {
   readonly coordinator: CoordinatorAddress | undefined;
 }
 
-export interface ListGroups {
-  /** An empty list matches every state. */
-  readonly states: readonly AnyGroupState[];
-  /** An empty or missing list matches every type. */
-  readonly types?: readonly GroupType[] | undefined;
-}
+export type ListGroups = GroupSearch;
 
-export interface ListedGroups {
+/** Of the groups that this broker coordinates. */
+export interface ListedGroups extends SearchedGroups {
   /** COORDINATOR_LOAD_IN_PROGRESS: there may be more. */
   readonly error: GroupError | undefined;
-  /** Those that this broker coordinates. */
-  readonly groups: readonly ListedGroup[];
   /** Set if some groups have no coordinator, so that no broker lists them. */
   readonly lacksCoordinator?: boolean;
 }

@@ -14,7 +14,6 @@ import {
   type JoinGroupResult,
   type LeaveGroup,
   type LeaveGroupResult,
-  type ListedGroup,
   type OffsetCommit,
   type OffsetFetch,
   type OffsetFetchResult,
@@ -74,6 +73,7 @@ import {
 } from "./group-checks.ts";
 import { GroupCoordinatorShard } from "./group-coordinator-shard.ts";
 import { consumerEnvironment } from "./group-kinds.ts";
+import { searchGroups } from "./group-search.ts";
 import { type AskPermission, obtainPermission } from "./offsets-permission.ts";
 import { afterLosses, type LogStarts, withBeginnings, withStarts } from "./partition-starts.ts";
 
@@ -350,16 +350,9 @@ export class GroupCoordinator implements GroupApi {
     return shard.machine.fetch(request, true);
   }
 
-  listGroups({ states, types = [] }: ListGroups): ListedGroups {
-    const groups: ListedGroup[] = [];
-    const wanted = new Set(states);
-    for (const shard of this.shards()) {
-      for (const group of shard.list()) {
-        if (types.length > 0 && !types.includes(group.type)) continue;
-        if (wanted.size === 0 || wanted.has(group.state)) groups.push(group);
-      }
-    }
-    return { error: this.#runtime.loadInProgress(), groups, ...this.#runtime.gaps() };
+  listGroups(request: ListGroups): ListedGroups {
+    const found = searchGroups(this.shards(), request, this.#options.image());
+    return { error: this.#runtime.loadInProgress(), ...found, ...this.#runtime.gaps() };
   }
 
   describeGroups(groupIds: readonly string[]): Promise<readonly DescribedGroup[]> {

@@ -2,6 +2,7 @@
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { TopicId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { ReplicaHost } from "../../replication/replica-host.ts";
@@ -14,7 +15,7 @@ import { describeLogDirectories } from "./descriptions.ts";
 
 export interface ReplicaMovesOptions {
   readonly logs: LevelLogs;
-  readonly replicas: Pick<ReplicaManager, "get" | "hosts">;
+  readonly replicas: Pick<ReplicaManager, "get" | "hosts" | "hostsOf">;
   readonly image: () => MetadataImage;
   /** `replica.alter.log.dirs.io.max.bytes.per.second` */
   readonly bytesPerSecond: () => number;
@@ -55,12 +56,15 @@ export class ReplicaMoves {
     });
   }
 
-  /** The directories, with each unfinished move as a future replica in its target. */
-  async describe(): Promise<readonly DescribedLogDirectory[]> {
+  /** The directories, with each unfinished move as a future replica in its target. Default: all topics. */
+  async describe(topicIds?: readonly TopicId[]): Promise<readonly DescribedLogDirectory[]> {
     const { logs, replicas } = this.#options;
-    const directories = await describeLogDirectories(logs, replicas);
+    const directories = await describeLogDirectories(logs, {
+      hosts: () => topicIds?.flatMap((id) => replicas.hostsOf(id)).values() ?? replicas.hosts(),
+    });
+    const moves = [...this.#moves].filter(([{ name }]) => topicIds?.includes(name.topicId) ?? true);
     return directories.map((directory) => {
-      const moving = [...this.#moves].flatMap(([{ log, name }, move]) => {
+      const moving = moves.flatMap(([{ log, name }, move]) => {
         const { topic, partition } = name;
         if (logs.pathOf(name) === directory.path) {
           const isListed = directory.replicas.some(

@@ -1,17 +1,19 @@
 /** Tells streams applications from other consumer groups. */
+
+import { fewAtOnce } from "../../../client/admin/few-at-once.ts";
 import type { GroupDescription, GroupOffset } from "../../../client/admin/group-admin.ts";
+import type { GroupListing } from "../../../client/admin/group-listing.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import { keptTopicOf } from "../../core/kept-records.ts";
+import {
+  ASSIGNOR_NAME,
+  isApplicationCommit,
+  ownTopicsOf,
+} from "../../../core/model/streams-marks.ts";
 import { unlessNoGroup } from "../clients.ts";
-import { hasNotes } from "../core/commit-notes.ts";
-import { LEDGER_SUFFIX } from "../core/ledger-entries.ts";
-import { isStart } from "../core/starts.ts";
-import { ASSIGNOR_NAME } from "../core/task-assignor.ts";
 import { hasKeptRecords } from "./kept-log.ts";
 import type { ApplicationList, ApplicationListing } from "./operations-types.ts";
-import { type Operator, patient, whyUnknown } from "./operator.ts";
+import { findTopics, type Operator, patient, whyUnknown } from "./operator.ts";
 
-const AT_ONCE_COUNT = 20;
 const MISSING_COORDINATOR_MS = 1_500;
 
 export interface ApplicationGroup {
@@ -37,15 +39,11 @@ export function isApplication({
   readonly group: GroupDescription | undefined;
   readonly offsets: readonly Pick<GroupOffset, "offset" | "metadata">[];
 }): boolean {
-  return (
-    group?.protocol === ASSIGNOR_NAME ||
-    offsets.some((each) => hasNotes(each.metadata) || isStart(each))
-  );
+  return group?.protocol === ASSIGNOR_NAME || offsets.some(isApplicationCommit);
 }
 
-/** An operator may have deleted the group or moved its offsets, so the application's topics count too. */
 export function hasOwnTopic(applicationId: string, topics: ReadonlyMap<string, unknown>): boolean {
-  return topics.has(applicationId + LEDGER_SUFFIX) || topics.has(keptTopicOf(applicationId));
+  return ownTopicsOf(applicationId).some((name) => topics.has(name));
 }
 
 export function noApplication(applicationId: string): OttlaError {
@@ -54,40 +52,61 @@ export function noApplication(applicationId: string): OttlaError {
 }
 
 export async function list(operator: Operator): Promise<ApplicationList> {
-  const { admin, signal } = operator;
-  const topics = new Map((await admin.listTopics({ signal })).map((each) => [each.name, each]));
-  const { groups, missing } = await admin.listReachableGroups({
-    patienceMs: MISSING_COORDINATOR_MS,
-    signal,
-  });
-  let complete = missing.length === 0;
-  const listingOf = async (
-    applicationId: string,
-    instances: number,
-  ): Promise<ApplicationListing[]> => {
-    try {
-      if (
-        !hasOwnTopic(applicationId, topics) &&
-        !isApplication(await readGroup(operator, applicationId))
-      )
-        return [];
-    } catch (thrown) {
-      whyUnknown(thrown);
-      complete = false;
-      return [];
-    }
-    const hasKept = await hasKeptRecords(operator, applicationId).catch((thrown: unknown) => {
-      whyUnknown(thrown);
-      return null;
-    });
-    return [{ applicationId, instances, hasKeptRecords: hasKept }];
-  };
-  const classic = groups.filter(({ type }) => type === "classic");
-  const applications: ApplicationListing[] = [];
-  for (let at = 0; at < classic.length; at += AT_ONCE_COUNT) {
-    const some = classic.slice(at, at + AT_ONCE_COUNT);
-    const found = await Promise.all(some.map((each) => listingOf(each.groupId, each.membersCount)));
-    applications.push(...found.flat());
-  }
+  const { applications, complete } = await listPage(operator, {});
   return { applications, complete };
+}
+
+/** `search` is part of the id, in any case. `total` counts the matches on all pages. */
+export async function listPage(
+  operator: Operator,
+  page: { readonly search?: string; readonly offset?: number; readonly limit?: number },
+): Promise<ApplicationList & { readonly total: number }> {
+  const { limit, offset = 0, search: text } = page;
+  const end = limit === undefined ? undefined : offset + limit;
+  const found = await operator.admin.searchGroups({
+    streams: true,
+    text,
+    limit: end,
+    patienceMs: MISSING_COORDINATOR_MS,
+    signal: operator.signal,
+  });
+  const others = await nonApplications(operator, found.uncheckedIds);
+  const groups = found.groups.filter(({ groupId }) => !others.ids.has(groupId));
+  const applications = await fewAtOnce(groups.slice(offset, end), (group) =>
+    listingOf(operator, group),
+  );
+  const complete = found.missing.length === 0 && !found.hasHiddenGroups && others.complete;
+  return { applications, complete, total: groups.length + found.omittedCount };
+}
+
+/** Of the groups that their coordinators could not check: those that are not known to be applications. */
+async function nonApplications(
+  operator: Operator,
+  groupIds: readonly string[],
+): Promise<{ readonly ids: ReadonlySet<string>; readonly complete: boolean }> {
+  if (groupIds.length === 0) return { ids: new Set(), complete: true };
+  const topics = await findTopics(operator, groupIds.flatMap(ownTopicsOf));
+  const verdicts = await fewAtOnce(
+    groupIds,
+    async (id) =>
+      hasOwnTopic(id, topics) || (await readGroup(operator, id).then(isApplication, asUnknown)),
+  );
+  return {
+    ids: new Set(groupIds.filter((_, at) => !verdicts[at])),
+    complete: !verdicts.includes(null),
+  };
+}
+
+async function listingOf(
+  operator: Operator,
+  { groupId: applicationId, membersCount: instances }: GroupListing,
+): Promise<ApplicationListing> {
+  const hasKept = await hasKeptRecords(operator, applicationId).catch(asUnknown);
+  return { applicationId, instances, hasKeptRecords: hasKept };
+}
+
+/** Throws any error that comes neither from an outage nor from a missing right. */
+function asUnknown(thrown: unknown): null {
+  whyUnknown(thrown);
+  return null;
 }

@@ -4,6 +4,7 @@ import { findUnread } from "../../../client/admin/open-transactions.ts";
 import type { TopicDescription } from "../../../client/admin/types.ts";
 import type { TopicPartition } from "../../../client/consumer/types.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { ownTopicsOf } from "../../../core/model/streams-marks.ts";
 import { keptTopicOf } from "../../core/kept-records.ts";
 import { LEDGER_SUFFIX } from "../core/ledger-entries.ts";
 import {
@@ -19,6 +20,7 @@ import type { ApplicationDescription, KeptSummary } from "./operations-types.ts"
 import {
   cleanupOf,
   findTopic,
+  findTopics,
   type LedgerRows,
   type Operator,
   patient,
@@ -45,8 +47,6 @@ export async function describe(
   operator: Operator,
   applicationId: string,
 ): Promise<ApplicationDescription> {
-  const listed = await operator.admin.listTopics({ signal: operator.signal });
-  const topics = new Map(listed.map((each) => [each.name, each]));
   let reading: Promise<LedgerRows> | undefined;
   const ledger = (): Promise<LedgerRows> => {
     reading ??= readLedger(operator, applicationId);
@@ -54,7 +54,7 @@ export async function describe(
   };
   const ofWork = new Look(operator, applicationId, ledger);
   const ofKept = new Look(operator, applicationId, ledger);
-  const [work, kept] = await Promise.all([ofWork.work(topics), ofKept.kept()]);
+  const [work, kept] = await Promise.all([ofWork.work(), ofKept.kept()]);
   return { applicationId, ...work, kept, problems: [...ofWork.problems, ...ofKept.problems] };
 }
 
@@ -74,7 +74,7 @@ class Look {
   }
 
   /** Rejects without Describe on the group, and with GROUP_ID_NOT_FOUND. */
-  async work(topics: ReadonlyMap<string, TopicDescription>): Promise<Work> {
+  async work(): Promise<Work> {
     let found: ApplicationGroup;
     let reports: GroupFacts["reports"] = new Map();
     let hasHiddenInputs = false;
@@ -90,8 +90,15 @@ class Look {
       );
       return { state: "unknown", instances: null, tasks: null, hasHiddenInputs };
     }
-    if (!isApplication(found) && !hasOwnTopic(this.#id, topics)) throw noApplication(this.#id);
     const members = found.group?.members ?? [];
+    const partitions = [...found.offsets, ...members.flatMap(({ assignment }) => assignment)];
+    const outlines = [...reports.values()].flatMap((report) => report?.outlines ?? []);
+    const topics = await findTopics(this.#operator, [
+      ...ownTopicsOf(this.#id),
+      ...partitions.map(({ topic }) => topic),
+      ...outlines.flatMap(({ sources }) => sources),
+    ]);
+    if (!isApplication(found) && !hasOwnTopic(this.#id, topics)) throw noApplication(this.#id);
     const isRebalancing = members.length > 0 && found.group?.state !== "Stable";
     const places = taskPlaces({ members, reports, offsets: found.offsets, topics });
     const offsets = new Map(found.offsets.map((each) => [keyOf(each), each]));
@@ -99,9 +106,7 @@ class Look {
       sources.map((topic) => ({ topic, partition })),
     );
     // A topology without stores and without a `keyBy` never waits.
-    const mayWait = [...reports.values()].some((each) =>
-      each?.outlines.some(({ stores }) => stores.length > 0),
-    );
+    const mayWait = outlines.some(({ stores }) => stores.length > 0);
     const { blocked, lags } = await this.#lags(inputs, offsets, topics);
     const waits = mayWait ? await this.#waits() : new Map();
     const facts = {

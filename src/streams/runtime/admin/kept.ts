@@ -1,9 +1,10 @@
 /** The operations on an application's kept records, for the SDK and the HTTP API alike. */
-import { hasOwnTopic, isApplication, noApplication, readGroup } from "./application-list.ts";
+import { ownTopicsOf } from "../../../core/model/streams-marks.ts";
+import { isApplication, noApplication, readGroup } from "./application-list.ts";
 import { type ChangeRequest, changeKept, noChange } from "./kept-change.ts";
 import { openKept, type PageRequest, pageOf } from "./kept-log.ts";
 import type { KeptChange, KeptRecordPage } from "./operations-types.ts";
-import { type Operator, patient } from "./operator.ts";
+import { findTopics, type Operator } from "./operator.ts";
 
 export async function listKept<Shown>(
   operator: Operator,
@@ -29,7 +30,6 @@ export async function change(
 /** A misspelt id must not look like an application without kept records. */
 async function checkExists(operator: Operator, applicationId: string): Promise<void> {
   if (isApplication(await readGroup(operator, applicationId))) return;
-  const topics = await operator.admin.listTopics(patient(operator));
-  if (!hasOwnTopic(applicationId, new Map(topics.map((each) => [each.name, each]))))
-    throw noApplication(applicationId);
+  const topics = await findTopics(operator, ownTopicsOf(applicationId));
+  if (topics.size === 0) throw noApplication(applicationId);
 }

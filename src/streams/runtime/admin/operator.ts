@@ -53,6 +53,14 @@ export async function findTopic(
   }
 }
 
+/** By name, those that exist and that the caller may describe. A hidden one is not audited as a denial. */
+export async function findTopics(
+  { admin, signal }: Operator,
+  topics: readonly string[],
+): Promise<ReadonlyMap<string, TopicDescription>> {
+  return new Map((await admin.listTopics({ topics, signal })).map((each) => [each.name, each]));
+}
+
 /** The first and the last stable offset. */
 export async function rangeOf(
   operator: Operator,

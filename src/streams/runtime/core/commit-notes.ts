@@ -4,6 +4,7 @@
  */
 
 import { LIMITS } from "../../../core/model/limits.ts";
+import { hasNotes, NOTES_MARK as MARK } from "../../../core/model/streams-marks.ts";
 import { decodeNumbers, encodeNumbers, type OpenStep } from "../../core/time/stamps.ts";
 import { HELD_SUFFIX } from "../../plan.ts";
 
@@ -28,7 +29,6 @@ export interface InputNotes {
   readonly outputs: readonly number[];
 }
 
-const MARK = "streams/1";
 /** Tells a deleted ledger from none. 0.3.0 reads it as a store without a changelog, and ignores it. */
 const LEDGER_WORD = "streams.ledger:-:0";
 /** Matches every topic id, with an end that no changelog reaches. */
@@ -50,10 +50,7 @@ export function encodeStoreNotes(notes: readonly StoreNote[]): string {
   return [MARK, ...words].join(" ");
 }
 
-/** An offset that an operator has set has no notes. */
-export function hasNotes(metadata: string): boolean {
-  return metadata.split(" ", 1)[0] === MARK;
-}
+export { hasNotes };
 
 export function decodeStoreNotes(metadata: string): StoreNote[] {
   const [mark, ...words] = metadata.split(" ");

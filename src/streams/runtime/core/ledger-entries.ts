@@ -18,7 +18,7 @@
  */
 import type { PendingRules } from "../../lineage.ts";
 
-export const LEDGER_SUFFIX = "-streams.ledger";
+export { LEDGER_SUFFIX } from "../../../core/model/streams-marks.ts";
 
 export interface Entry {
   /** The ledger's id when the entry was written. A restore from a backup changes all topic ids. */

@@ -4,7 +4,7 @@
  * because a mirror may have it and lack the commits after it. All checks of state take it for no offset.
  */
 import { type LeaderEpoch, NONE } from "../../../core/model/ids.ts";
-import { hasNotes } from "./commit-notes.ts";
+import { hasNotes, isStart, startNote } from "../../../core/model/streams-marks.ts";
 import type { Committed } from "./continuity.ts";
 import type { Input } from "./ledger-entries.ts";
 
@@ -13,14 +13,7 @@ export interface TimedCommit extends Committed {
   readonly leaderEpoch: LeaderEpoch;
 }
 
-/** It names its offset, so that an operator who moves the offset and keeps the metadata is obeyed. */
-export function startNote(offset: number): string {
-  return `streams/start ${offset}`;
-}
-
-export function isStart({ metadata, offset }: Pick<Committed, "metadata" | "offset">): boolean {
-  return metadata === startNote(offset);
-}
+export { isStart, startNote };
 
 export function withoutStarts(offsets: readonly Committed[]): Committed[] {
   return offsets.filter((each) => !isStart(each));

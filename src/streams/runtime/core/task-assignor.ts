@@ -26,6 +26,7 @@ import {
 } from "../../../core/group/assignors/assignor.ts";
 import { assignSticky, type Claim } from "../../../core/group/assignors/sticky.ts";
 import type { TopicPartitions } from "../../../core/group/classic/consumer-protocol.ts";
+import { ASSIGNOR_NAME } from "../../../core/model/streams-marks.ts";
 import { HELD_SUFFIX } from "../../plan.ts";
 
 /** A subtopology as the group sees it. Both lists are sorted. */
@@ -94,7 +95,7 @@ export function taskId(sources: readonly string[], partition: number): string {
   return `${sources[0]}-${partition}`;
 }
 
-export const ASSIGNOR_NAME = "ottla-streams";
+export { ASSIGNOR_NAME };
 
 export class TaskAssignor implements SharingAssignor {
   readonly name = ASSIGNOR_NAME;

@@ -2,6 +2,7 @@
 
 import { beforeEach, describe, expect, it } from "vitest";
 import { clusterProblems } from "../../../../src/api/services/inspect/cluster-problems.ts";
+import { partitionFaults } from "../../../../src/api/services/inspect/partition-faults.ts";
 import { compareText } from "../../../../src/core/base/text.ts";
 import {
   awaitsSpread,
@@ -158,10 +159,8 @@ it("names badly spread topics and voters, and a waiting repair", () => {
     clusterProblems({
       hasController: true,
       brokers: [],
-      topics: [],
-      minIsrOf: () => 2,
+      faults: partitionFaults([], () => 2, badlySpreadTopics(cluster.image)),
       repairWait,
-      badlySpreadTopics: badlySpreadTopics(cluster.image),
       badlySpreadVoters: badlySpreadVoters(cluster.image, [11, 12, 21]),
     })
       .map(({ sentence }) => sentence)

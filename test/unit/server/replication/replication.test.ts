@@ -515,6 +515,7 @@ describe("leader epochs", () => {
     ).toContain("error the leader lacks committed records; refusing to truncate");
     const isDiverged = () => cluster.member(3).manager.get("topic-id", 0)?.follower?.isDiverged;
     expect(isDiverged()).toBe(true);
+    expect(cluster.member(3).manager.divergedCount).toBe(1);
     // Once an unclean election is on record the leader's log counts.
     cluster.publish(
       image([partition({ leader: 2, leaderEpoch: 3, partitionEpoch: 3 })], {
@@ -524,6 +525,7 @@ describe("leader epochs", () => {
     await cluster.until(() => cluster.log(3).durableEndOffset === 1);
     expect(texts(3)).toEqual(texts(2));
     expect(isDiverged()).toBe(false);
+    expect(cluster.member(3).manager.divergedCount).toBe(0);
   });
 
   test("a replica of which everything was deleted has nothing to keep from such a leader", async () => {

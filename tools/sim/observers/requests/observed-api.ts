@@ -169,7 +169,7 @@ export function observedApi(
     describeProducers: (...call) => api.describeProducers(...call),
     moveReplicas: (items) => api.moveReplicas(items),
     describeRetentionHolds: (topics) => api.describeRetentionHolds(topics),
-    describeLogDirectories: () => api.describeLogDirectories(),
+    describeLogDirectories: (...call) => api.describeLogDirectories(...call),
     initProducerId: async () => {
       const given = await api.initProducerId();
       if (incarnation.alive) told.emit("onProducerId", where, given);

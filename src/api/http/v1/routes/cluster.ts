@@ -10,12 +10,13 @@ import {
   clusterFacts,
   PATIENCE_MS,
 } from "../../../services/gateway/cluster-facts.ts";
-import { clusterProblems, underMinIsr } from "../../../services/inspect/cluster-problems.ts";
-import { lagOf, stateOf, tally, withoutSilent } from "../../../services/inspect/cluster-tally.ts";
+import { clusterProblems } from "../../../services/inspect/cluster-problems.ts";
+import { lagOf, stateOf } from "../../../services/inspect/cluster-tally.ts";
+import { replicaSum } from "../../../services/inspect/replica-sum.ts";
 import { errorBody, HttpError, shown } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
 import { Cluster, type Disk, Disks, LogDirs } from "../cluster-contract.ts";
-import { countsAsInternal } from "../internal.ts";
+import { topicNames } from "../internal.ts";
 import { type Call, type Route, route } from "../route.ts";
 import { Settings } from "../topics-contract.ts";
 import { bootstrapOf, clientSecurityOf } from "./client-setup.ts";
@@ -63,13 +64,13 @@ export const CLUSTER_ROUTES: readonly Route[] = [
     response: LogDirs,
     handle: async ({ exchange, gateway, params }) => {
       const id = liveBroker(exchange, params.id);
-      const directories = await gateway.withAdmin(exchange.caller, (admin) =>
-        admin.describeLogDirs(id, { timeoutMs: BROKER_CALL_MS }),
-      );
-      const logDirs = directories.map(({ path, replicas, totalBytes, usableBytes }) => ({
+      const { logDirs: directories } = await gateway
+        .connectTo(exchange.caller, id)
+        .call("DescribeLogDirs", { summed: true }, { timeoutMs: BROKER_CALL_MS });
+      // A broker of release 0.6.0 lists the replicas instead of their sum.
+      const logDirs = directories.map(({ path, replicas, sum, totalBytes, usableBytes }) => ({
         path,
-        replicas: replicas.length,
-        sizeBytes: replicas.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+        ...(sum ?? replicaSum(replicas)),
         totalBytes: totalBytes < 0 ? null : totalBytes,
         usableBytes: usableBytes < 0 ? null : usableBytes,
       }));
@@ -86,16 +87,19 @@ function liveBroker({ broker }: Exchange, text: string): number {
     throw new HttpError(404, "BROKER_ID_NOT_REGISTERED", message, "id");
   }
   if (found.fenced) throw new OttlaError("BROKER_NOT_AVAILABLE", `broker ${found.id} is fenced`);
+  if (isControllerOnly(found))
+    throw new OttlaError("BROKER_NOT_AVAILABLE", `node ${found.id} is a controller, not a broker`);
   return found.id;
 }
 
 async function listDisks({ exchange: { broker, caller }, gateway }: Call<never>): Promise<Disks> {
   broker.require("DescribeLogDirs", "describe", "cluster");
   const asked = broker.liveBrokers().map(async ({ id }): Promise<Disk[]> => {
-    const directories = await gateway
-      .withAdmin(caller, (admin) => admin.describeLogDirs(id, { timeoutMs: BROKER_CALL_MS }))
-      .catch(() => []);
-    return directories.map(({ offline = false, path, totalBytes, usableBytes }) => ({
+    const { logDirs } = await gateway
+      .connectTo(caller, id)
+      .call("DescribeLogDirs", { only: { topics: [] } }, { timeoutMs: BROKER_CALL_MS })
+      .catch(() => ({ logDirs: [] }));
+    return logDirs.map(({ offline, path, totalBytes, usableBytes }) => ({
       brokerId: id,
       path,
       totalBytes: totalBytes < 0 ? null : totalBytes,
@@ -123,9 +127,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
   }
   const nowMs = context.ports.clock.wallMs();
   const state = clusterFacts(broker, { reports, quorum: quorum ?? undefined, nowMs });
-  const { brokers } = state;
-  const topics = withoutSilent(state.topics, state.silentIds);
-  const counted = tally(topics);
+  const { brokers, faults, tally: counted } = state;
   // Only a controller takes a replica that falls behind out of the ISR.
   const ifCurrent = (figure: number) => (state.hasController ? figure : null);
   return {
@@ -160,10 +162,10 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     })),
     quorum: quorum && shownQuorum(quorum),
     counts: {
-      topics: topics.filter(({ name }) => !countsAsInternal(name, image.metadataVersion)).length,
+      topics: topicNames(image).ordinary.length,
       partitions: counted.partitionsCount,
       underReplicatedPartitions: ifCurrent(counted.underReplicatedCount),
-      underMinIsrPartitions: ifCurrent(underMinIsr({ ...state, topics }).partitionsCount),
+      underMinIsrPartitions: ifCurrent(faults.underMinIsr.partitionsCount),
       offlinePartitions: counted.offlineCount,
     },
     topicsHidden: broker.brokersWithHiddenReplicas().size > 0,

@@ -29,14 +29,14 @@ import {
   OffsetReset,
   ResetPlan,
 } from "../groups-contract.ts";
-import { matches, pageOf } from "../paging.ts";
+import { pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
 
 /** Operators look at groups during an outage, so a silent broker may cost only this long. */
 const PATIENCE_MS = 1_500;
 /** The coordinators of listed groups have just answered, but may be busy. */
 const DESCRIBE_MS = 5_000;
-const SUMMARIES_COUNT = 100;
+const CHECKED_AT_ONCE_COUNT = 100;
 
 export const GROUP_ROUTES: readonly Route[] = [
   route({
@@ -49,27 +49,15 @@ export const GROUP_ROUTES: readonly Route[] = [
     response: GroupPage,
     handle: ({ exchange, gateway, query }) =>
       gateway.withAdmin(exchange.caller, async (admin) => {
-        const states = query.state === undefined ? undefined : [query.state];
-        const listed = await admin.listReachableGroups({ states, patienceMs: PATIENCE_MS });
-        const found = listed.groups.filter(
-          ({ groupId, type }) => matches(groupId, query.search) && type === (query.type ?? type),
-        );
-        const complete = listed.missing.length === 0;
-        if (query.topic === undefined) {
-          const [shown, page] = pageOf(found, query);
-          return { groups: (await summaries(exchange, admin, shown)).groups, complete, ...page };
-        }
-        // Only its offsets and members tell whether a group reads the topic.
-        const parts = [];
-        for (let at = 0; at < found.length; at += SUMMARIES_COUNT) {
-          exchange.signal.throwIfAborted();
-          parts.push(
-            await summaries(exchange, admin, found.slice(at, at + SUMMARIES_COUNT), query.topic),
-          );
-        }
-        const readers = parts.flatMap((part) => part.groups);
-        const [groups, page] = pageOf(readers, query);
-        return { groups, complete: complete && parts.every((part) => part.complete), ...page };
+        const { limit, offset, search: text, state, topic, type } = query;
+        const states = state && [state];
+        const search = { states, type, text, topic, limit: offset + limit };
+        const found = await admin.searchGroups({ ...search, patienceMs: PATIENCE_MS });
+        const others = await nonReaders(exchange, admin, found.uncheckedIds, topic);
+        const listed = found.groups.filter(({ groupId }) => !others.ids.has(groupId));
+        const [shown, page] = pageOf(listed, query, found.omittedCount);
+        const complete = found.missing.length === 0 && !found.hasHiddenGroups && others.complete;
+        return { groups: await summaries(exchange, admin, shown, topic), complete, ...page };
       }),
   }),
   route({
@@ -165,10 +153,10 @@ export const GROUP_ROUTES: readonly Route[] = [
       }
       const groupId = query.id ?? params.group;
       const scopes = body.topics?.map(({ partitions, topic }) => ({ topic, partitions }));
-      const all = await gateway.withLocalAdmin(caller, (admin) => admin.listTopics());
-      const topics = new Map(all.map((topic) => [topic.name, topic]));
+      const findTopics = (topics: readonly string[]) =>
+        gateway.withLocalAdmin(caller, (admin) => admin.listTopics({ topics }));
       const plan = await gateway.withAdmin(caller, (admin) =>
-        resetOffsets(admin, { groupId, topics, scopes, target, previewed, execute }),
+        resetOffsets(admin, { groupId, findTopics, scopes, target, previewed, execute }),
       );
       return { groupId, executed: execute, ...plan };
     },
@@ -185,24 +173,54 @@ async function factsOf(
   return (await factsToExplain(admin, [id], { readsSettings, nowMs }))[0] as GroupFacts;
 }
 
-/** With `topic`, it leaves out the groups that do not read it, and counts only the lag in it. */
-async function summaries(
+/** Omits the groups that cannot be described. */
+async function factsById(
   { broker, context }: Call["exchange"],
   admin: Admin,
-  listed: readonly GroupListing[],
-  topic?: string,
-) {
+  groupIds: readonly string[],
+): Promise<ReadonlyMap<string, GroupFacts>> {
   const nowMs = context.ports.clock.wallMs();
   // Describe on the cluster lists every group, and each refused description would be audited.
-  const ids = listed
-    .map(({ groupId }) => groupId)
-    .filter((id) => broker.allows("describe", "group", id));
+  const ids = groupIds.filter((id) => broker.allows("describe", "group", id));
   const found = await availableFacts(admin, ids, { nowMs, timeoutMs: DESCRIBE_MS });
-  const byId = new Map(found.map((facts) => [facts.group.groupId, facts]));
-  const groups = listed.flatMap(({ groupId, membersCount, protocolType, state, type }) => {
+  return new Map(found.map((facts) => [facts.group.groupId, facts]));
+}
+
+/** Of the groups that their coordinators could not check: those that are not known to read the topic. */
+async function nonReaders(
+  exchange: Call["exchange"],
+  admin: Admin,
+  groupIds: readonly string[],
+  topic: string | undefined,
+): Promise<{ readonly ids: ReadonlySet<string>; readonly complete: boolean }> {
+  const ids = new Set(groupIds);
+  let describedCount = 0;
+  for (let at = 0; at < groupIds.length; at += CHECKED_AT_ONCE_COUNT) {
+    exchange.signal.throwIfAborted();
+    const some = await factsById(exchange, admin, groupIds.slice(at, at + CHECKED_AT_ONCE_COUNT));
+    describedCount += some.size;
+    for (const [id, { partitions }] of some)
+      if (partitions.some((each) => each.topic === topic)) ids.delete(id);
+  }
+  return { ids, complete: describedCount === groupIds.length };
+}
+
+/** With `topic`, it counts only the lag in that topic. */
+async function summaries(
+  exchange: Call["exchange"],
+  admin: Admin,
+  listed: readonly GroupListing[],
+  topic: string | undefined,
+) {
+  const nowMs = exchange.context.ports.clock.wallMs();
+  const byId = await factsById(
+    exchange,
+    admin,
+    listed.map(({ groupId }) => groupId),
+  );
+  return listed.map(({ groupId, membersCount, protocolType, state, type }) => {
     const whole = byId.get(groupId);
     const topics = topicsOf(whole?.partitions ?? []);
-    if (topic !== undefined && !topics.includes(topic)) return [];
     const facts = whole && topic !== undefined ? inTopic(whole, topic) : whole;
     return {
       groupId,
@@ -216,7 +234,6 @@ async function summaries(
       progress: facts === undefined ? ("unknown" as const) : progressOf(facts, nowMs),
     };
   });
-  return { groups, complete: found.length === listed.length };
 }
 
 function inTopic(facts: GroupFacts, topic: string): GroupFacts {

@@ -14,7 +14,7 @@ import { OttlaError } from "../../../../core/model/errors.ts";
 import type { Gateway } from "../../../services/gateway/gateway.ts";
 import { shownJob } from "../../../services/inspect/dead-job.ts";
 import { IdQuery } from "../contract.ts";
-import { matches, pageOf } from "../paging.ts";
+import { pageOf } from "../paging.ts";
 import {
   DeadLetterPage,
   DeadLettersQuery,
@@ -54,11 +54,13 @@ export const QUEUE_ROUTES: readonly Route[] = [
     handle: (call) =>
       withClients(call, async (clients) => {
         const { exchange, query } = call;
-        const { groups, missing } = await clients.admin.listReachableGroups({ patienceMs: 1_500 });
-        const found = groups.filter(
-          ({ groupId, type }) => type === "share" && matches(groupId, query.search),
-        );
-        const [shown, page] = pageOf(found, query);
+        const { groups, missing, omittedCount } = await clients.admin.searchGroups({
+          type: "share",
+          text: query.search,
+          limit: query.offset + query.limit,
+          patienceMs: 1_500,
+        });
+        const [shown, page] = pageOf(groups, query, omittedCount);
         const queues = [];
         for (let at = 0; at < shown.length; at += SUMMARIES_COUNT) {
           exchange.signal.throwIfAborted();

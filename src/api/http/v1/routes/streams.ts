@@ -1,12 +1,11 @@
 /** The routes that inspect streams applications and handle their kept records. */
 import { pagesOf } from "../../../../client/queue/admin/letters.ts";
-import { list } from "../../../../streams/runtime/admin/application-list.ts";
+import { listPage } from "../../../../streams/runtime/admin/application-list.ts";
 import { describe } from "../../../../streams/runtime/admin/describe.ts";
 import { change, listKept } from "../../../../streams/runtime/admin/kept.ts";
 import type { Operator } from "../../../../streams/runtime/admin/operator.ts";
 import { checkApplicationId } from "../../../../streams/runtime/options.ts";
 import { shownJob } from "../../../services/inspect/dead-job.ts";
-import { matches, pageOf } from "../paging.ts";
 import { readPage } from "../records/read-page.ts";
 import { type Call, type Route, route } from "../route.ts";
 import {
@@ -32,10 +31,9 @@ export const STREAMS_ROUTES: readonly Route[] = [
     query: ApplicationsQuery,
     response: ApplicationPage,
     handle: async (call) => {
-      const { applications: all, complete } = await withOperator(call, list);
-      const found = all.filter(({ applicationId }) => matches(applicationId, call.query.search));
-      const [applications, page] = pageOf(found, call.query);
-      return { applications, complete, ...page };
+      const { limit, offset } = call.query;
+      const page = await withOperator(call, (operator) => listPage(operator, call.query));
+      return { ...page, offset, limit };
     },
   }),
   route({

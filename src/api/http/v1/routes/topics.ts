@@ -17,7 +17,7 @@ import {
   unansweredReplicas,
 } from "../../../services/inspect/topic-usage.ts";
 import { PageQuery } from "../contract.ts";
-import { countsAsInternal } from "../internal.ts";
+import { countsAsInternal, topicNames } from "../internal.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
 import {
@@ -47,14 +47,10 @@ export const TOPIC_ROUTES: readonly Route[] = [
     response: TopicPage,
     handle: async (call) => {
       const { internal, search } = call.query;
-      const { metadataVersion, topicIds } = call.exchange.broker.image();
-      const names = [...topicIds.keys()].filter(
-        (name) => (internal || !countsAsInternal(name, metadataVersion)) && matches(name, search),
-      );
-      const [shown, page] = pageOf(
-        names.sort((left, right) => (left < right ? -1 : 1)),
-        call.query,
-      );
+      const { all, ordinary } = topicNames(call.exchange.broker.image());
+      const names = internal ? all : ordinary;
+      const found = search === "" ? names : names.filter((name) => matches(name, search));
+      const [shown, page] = pageOf(found, call.query);
       return { topics: await summaries(call, shown), ...page };
     },
   }),

@@ -156,12 +156,16 @@ export const CLUSTER_RULES = {
   },
 
   /** A replica's size belongs to its topic. Paths and free space belong to the cluster. */
-  async describeLogDirectories({ broker, rights }, replicasOnly) {
+  async describeLogDirectories({ broker, rights }, replicasOnly, topics) {
     if (!replicasOnly) rights.require("DescribeLogDirs", "describe", "cluster");
-    const directories = (await broker.describeLogDirectories()).map((directory) => ({
-      ...directory,
-      replicas: directory.replicas.filter(({ topic }) => rights.allows("describe", "topic", topic)),
-    }));
+    const directories = (await broker.describeLogDirectories(replicasOnly, topics)).map(
+      (directory) => ({
+        ...directory,
+        replicas: directory.replicas.filter(({ topic }) =>
+          rights.allows("describe", "topic", topic),
+        ),
+      }),
+    );
     if (!replicasOnly) return directories;
     const replicas = directories.flatMap((directory) => directory.replicas);
     return [{ path: "", replicas, totalBytes: NONE, usableBytes: NONE }];

@@ -93,12 +93,14 @@ export const GROUP_RULES = {
   },
 
   listGroups({ broker, rights }, request) {
-    const listed = broker.listGroups(request);
-    if (rights.allows("describe", "cluster")) return listed;
-    const groups = listed.groups.filter(({ groupId }) =>
-      rights.allows("describe", "group", groupId),
-    );
-    return { ...listed, groups };
+    const listsAll = rights.allows("describe", "cluster");
+    const describes = (groupId: string): boolean => rights.allows("describe", "group", groupId);
+    const sight = {
+      lists: (groupId: string) => listsAll || describes(groupId),
+      describes,
+      seesTopic: (topic: string) => rights.allows("describe", "topic", topic),
+    };
+    return broker.listGroups({ ...request, sight });
   },
 
   describeGroups: ({ broker, rights }, groupIds) =>

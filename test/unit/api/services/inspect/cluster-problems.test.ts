@@ -1,6 +1,21 @@
 import { expect, test } from "vitest";
 import { conditionOf } from "../../../../../src/api/services/inspect/broker-conditions.ts";
-import { clusterProblems } from "../../../../../src/api/services/inspect/cluster-problems.ts";
+import {
+  type ClusterState,
+  clusterProblems,
+} from "../../../../../src/api/services/inspect/cluster-problems.ts";
+import {
+  type TopicState,
+  withoutSilent,
+} from "../../../../../src/api/services/inspect/cluster-tally.ts";
+import { partitionFaults } from "../../../../../src/api/services/inspect/partition-faults.ts";
+
+function problemsOf(
+  state: Omit<ClusterState, "faults"> & { topics: readonly TopicState[]; minIsrOf: () => number },
+) {
+  const topics = withoutSilent(state.topics, state.silentIds ?? []);
+  return clusterProblems({ ...state, faults: partitionFaults(topics, state.minIsrOf) });
+}
 
 const broker = (id: number, fenced = false) => ({ id, fenced, inControlledShutdown: false });
 const topic = (name: string, leader: number, isr: number[], replicas = [1, 2, 3]) => ({
@@ -10,19 +25,19 @@ const topic = (name: string, leader: number, isr: number[], replicas = [1, 2, 3]
 
 test("a single replica is no problem, whatever min.insync.replicas says", () => {
   const state = { hasController: true, brokers: [broker(1)], topics: [topic("t", 1, [1], [1])] };
-  expect(clusterProblems({ ...state, minIsrOf: () => 2 })).toEqual([]);
+  expect(problemsOf({ ...state, minIsrOf: () => 2 })).toEqual([]);
 });
 
 test("a partition takes writes while its further replicas are being added", () => {
   const partitions = [{ leader: 1, isr: [1], replicas: [1, 2, 3], adding: [2, 3] }];
   const state = { hasController: true, brokers: [broker(1)], topics: [{ name: "t", partitions }] };
-  const problems = clusterProblems({ ...state, minIsrOf: () => 2 });
+  const problems = problemsOf({ ...state, minIsrOf: () => 2 });
   expect(problems.map(({ kind }) => kind)).toEqual(["under-replicated"]);
 });
 
 test("errors come before warnings, and many topics are counted instead of named", () => {
   const behind = [..."abcdef"].map((name) => topic(name, 1, [1, 2]));
-  const problems = clusterProblems({
+  const problems = problemsOf({
     hasController: false,
     brokers: [broker(1), broker(3, true)],
     topics: [topic("lost", -1, []), topic("thin", 1, [1]), ...behind],
@@ -38,7 +53,7 @@ test("errors come before warnings, and many topics are counted instead of named"
 });
 
 test("a silent broker leads nothing, and is in no ISR", () => {
-  const problems = clusterProblems({
+  const problems = problemsOf({
     hasController: false,
     brokers: [broker(1), broker(2), broker(3)],
     silentIds: [2, 3],
@@ -56,7 +71,7 @@ test("a silent broker leads nothing, and is in no ISR", () => {
 });
 
 test("diverged replicas and a full disk are named before the problems that they cause", () => {
-  const problems = clusterProblems({
+  const problems = problemsOf({
     hasController: true,
     brokers: [broker(1), broker(2), broker(3)],
     topics: [topic("t", 1, [1, 3])],
@@ -75,7 +90,7 @@ test("diverged replicas and a full disk are named before the problems that they 
 
 test("the topics of applications are named before internal ones", () => {
   const topics = ["__consumer_offsets", "_schemas", "orders"].map((name) => topic(name, 1, [1, 2]));
-  const [problem] = clusterProblems({
+  const [problem] = problemsOf({
     hasController: true,
     brokers: [],
     topics,
@@ -87,7 +102,7 @@ test("the topics of applications are named before internal ones", () => {
 test("a broker that is set aside or saturated is named once, with advice, unless it is fenced", () => {
   const slow = { cause: "disk", reason: "its disk is slow", sinceMs: 0, timesCount: 1 } as const;
   const setAside = [2, 3, 4].map((brokerId) => ({ brokerId, recovering: brokerId === 3, ...slow }));
-  const problems = clusterProblems({
+  const problems = problemsOf({
     hasController: true,
     brokers: [broker(1), broker(2), broker(3), broker(4, true)],
     topics: [],

@@ -61,6 +61,51 @@ describe.each(["enforce", "audit"])("with authorizer.mode=%s", (mode) => {
     expect([...denialsOf("cem"), ...denialsOf("dan")]).toEqual([]);
   });
 
+  test("a selection leaves out hidden and missing topics without a denial", async () => {
+    await broker.add([aclOf("fay", "describe topic t")]);
+    const only = { topics: ["t", "t", "missing"] };
+    expect(await grpc("fay", "Metadata", { only })).toMatchObject({ topics: [{ name: "t" }] });
+    const seen = mode === "enforce" ? [] : [{ name: "t" }];
+    expect(await grpc("gus", "Metadata", { only })).toMatchObject({ topics: seen });
+    expect(await grpc("fay", "Metadata", { only: {} })).toMatchObject({ topics: [] });
+    const sizes = (request: object) =>
+      grpc("fay", "DescribeLogDirs", { replicasOnly: true, ...request });
+    expect(await sizes({ only: {} })).toMatchObject({ logDirs: [{ replicas: [] }] });
+    expect(await sizes({ only })).toMatchObject({ logDirs: [{ replicas: [{ topic: "t" }] }] });
+    expect([...denialsOf("fay"), ...denialsOf("gus")]).toEqual([]);
+  });
+
+  test("a search reveals nothing that the caller may not describe", async () => {
+    const partitions = [{ partitionIndex: 0, committedOffset: 0, committedMetadata: "streams/1" }];
+    for (const groupId of ["a", "b", "c", "d"]) {
+      const topics = [{ name: "t", partitions }];
+      await broker.kafka("root", "OffsetCommit", 7, { groupId, memberId: "", topics });
+    }
+    await broker.add([
+      ...["hal", "ida"].flatMap((user) =>
+        ["b", "d"].map((id) => aclOf(user, `describe group ${id}`)),
+      ),
+      ...["hal", "jon"].map((user) => aclOf(user, "describe topic t")),
+      aclOf("jon", "describe cluster kafka-cluster"),
+    ]);
+    const search = (user: string, wanted: object) => grpc(user, "ListGroups", { search: wanted });
+    if (mode === "audit") {
+      const all = { groups: [{ groupId: "a" }], omitted: 3 };
+      expect(await search("ida", { topic: "t", limit: 1 })).toMatchObject(all);
+      return;
+    }
+    const firstOfTwo = { groups: [{ groupId: "b" }], omitted: 1, hasHiddenGroups: undefined };
+    for (const wanted of [{ topic: "t" }, { streams: true }]) {
+      expect(await search("hal", { ...wanted, limit: 1 })).toMatchObject(firstOfTwo);
+      expect(await search("ida", wanted)).toMatchObject({ groups: [], omitted: 0 });
+      expect(await search("jon", wanted)).toMatchObject({ groups: [], hasHiddenGroups: true });
+    }
+    expect(await search("ida", { limit: 1 })).toMatchObject(firstOfTwo);
+    expect(await search("jon", { limit: 0 })).toMatchObject({ groups: [], omitted: 4 });
+    expect(await search("jon", { type: "other" })).toMatchObject({ code: "INVALID_REQUEST" });
+    expect(["hal", "ida", "jon"].flatMap(denialsOf)).toEqual([]);
+  });
+
   test("other requests are logged", async () => {
     await grpc("eve", "Metadata", { topics: ["t"] });
     await grpc("eve", "Metadata", { topics: ["__consumer_offsets"], allowAutoTopicCreation: true });

@@ -36,13 +36,14 @@ function isWrapper({ enums, messages, proto }: DescFile): boolean {
   return isEmpty && proto.dependency.length === 1 && proto.publicDependency.length === 1;
 }
 
-/** Takes a full name, or the end of one. */
+/** Takes a full name, the end of one, or indexes such as "1.0". */
 export function findMessage(
   messages: readonly IndexedMessage[],
   name: string | undefined,
 ): IndexedMessage {
   const found =
     messages.find(({ type }) => name === undefined || type.typeName === name) ??
+    messages.find(({ indexes }) => indexes.join(".") === name) ??
     messages.find(({ type }) => `.${type.typeName}`.endsWith(`.${name?.replace(/^\./, "")}`));
   if (found !== undefined) return found;
   const known = listed(messages.map(({ type }) => type.typeName));

@@ -52,6 +52,7 @@ export const RecordSchema = z.object({
   subject: z.string().nullable(),
   version: int.nullable(),
   type: SchemaType.nullable(),
+  message: z.string().optional().describe("The indexes of a decoded Protobuf message, such as 1.0"),
   error: z.string().nullable().describe("Why the bytes could not be decoded"),
 });
 export type RecordSchema = z.infer<typeof RecordSchema>;

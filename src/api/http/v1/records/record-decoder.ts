@@ -6,7 +6,7 @@ import { SchemaError } from "../../../../core/model/schema-types.ts";
 import { usesOfGuid, usesOfId } from "../../../../core/registry/queries.ts";
 import type { Version } from "../../../../core/registry/types.ts";
 import type { Ports } from "../../../../ports/ports.ts";
-import type { Framed } from "../../../../schema/framing.ts";
+import { type Framed, readMessageIndexes } from "../../../../schema/framing.ts";
 import type { SchemaWorker } from "../../../../schema/worker.ts";
 import type { Decoded, Part, SearchDecoder } from "../../../services/gateway/filters/search.ts";
 import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
@@ -208,11 +208,14 @@ export class RecordDecoder implements SearchDecoder {
         }
         await share.add("decoded", 0, owner.signal ?? share.signal);
         for (const outcome of await worker.decode(source, payloadsOf(items, at), owner)) {
-          const { into, part } = items[at++] as Item;
+          const { framed, into, part } = items[at++] as Item;
           const json = "value" in outcome ? Buffer.from(outcome.value) : undefined;
           const error = "error" in outcome ? outcome.error.message : null;
           spent.bytes += json?.length ?? error?.length ?? 0;
-          into[part] = json === undefined ? { schema: { ...schema, error } } : { schema, json };
+          into[part] =
+            json === undefined
+              ? { schema: { ...schema, error } }
+              : { schema: withMessage(schema, framed), json };
         }
         share.set("decoded", spent.bytes);
       }
@@ -238,6 +241,11 @@ function schemaOf(framed: Framed, found: Version | undefined): RecordSchema {
     type: found?.type ?? null,
     error: null,
   };
+}
+
+function withMessage(schema: RecordSchema, { payload }: Framed): RecordSchema {
+  if (schema.type !== "PROTOBUF") return schema;
+  return { ...schema, message: readMessageIndexes(payload).indexes.join(".") };
 }
 
 /** One job's payloads, from the item at `start`. */

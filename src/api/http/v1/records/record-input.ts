@@ -118,7 +118,7 @@ export function* recordsOfDump(
       if (keepPartitions && record.partition === undefined) {
         throw invalid(`${place}.partition`, undefined, "expected a partition to keep");
       }
-      yield keepPartitions ? record : { ...record, partition: undefined };
+      yield keepPartitions === false ? { ...record, partition: undefined } : record;
     }
   }
 }

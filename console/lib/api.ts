@@ -36,6 +36,10 @@ export class RequestError extends Error {
   }
 }
 
+/** Makes an `ActionDialog` ask before it runs the action again. */
+export const confirmationRequired = (question: string): RequestError =>
+  new RequestError(question, 409, false, null, "CONFIRMATION_REQUIRED");
+
 export const isNotFound = (error: Error | undefined): boolean =>
   error instanceof RequestError && error.status === 404;
 

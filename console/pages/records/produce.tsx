@@ -1,10 +1,10 @@
 /** Writes or schedules one record: a new one, or a copy of `original` that may be edited first. */
 import type { ComponentChildren, VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { path, send } from "../../lib/api.ts";
+import { confirmationRequired, path, type RequestError, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { type Options, piped } from "../../lib/command-line.ts";
-import type { ProduceResponse, TopicRecord } from "../../lib/contract.ts";
+import type { ProduceResponse, RecordSchema, TopicRecord } from "../../lib/contract.ts";
 import { isJson } from "../../lib/json-text.ts";
 import { done, nothingToDo, type Result, refused } from "../../lib/results.ts";
 import { queryString, setParams } from "../../lib/router.ts";
@@ -58,11 +58,21 @@ export function Produce(props: {
   const [chosen, setChosen] = useState<{ key?: string; value?: string }>({});
   // A copy keeps its bytes unless a subject is chosen.
   const subjectOf = (part: "key" | "value"): string => {
-    const own = `${schemaTopic}-${part}`;
-    return chosen[part] ?? (original === undefined && subjects.includes(own) ? own : "");
+    const named = `${schemaTopic}-${part}`;
+    return chosen[part] ?? (original === undefined && subjects.includes(named) ? named : "");
   };
   const [keySubject, valueSubject] = [subjectOf("key"), subjectOf("value")];
-  const options = [["", "None"], ...subjects.map((name) => [name, name] as const)] as const;
+  // An edit keeps the original's schema, version and message, so no other subject is offered.
+  const own = {
+    key: original?.decodedKey === undefined ? undefined : original.keySchema,
+    value: original?.decodedValue === undefined ? undefined : original.valueSchema,
+  };
+  const optionsOf = (schema: RecordSchema | undefined) =>
+    ["", ...(schema?.subject ? [schema.subject] : subjects)].map(
+      (name) => [name, name || "None"] as const,
+    );
+  const keySchema = keySubject === "" ? undefined : own.key;
+  const valueSchema = valueSubject === "" ? undefined : own.value;
   function choose(part: "key" | "value", subject: string): void {
     setChosen({ ...chosen, [part]: subject });
     const stored = original && (part === "key" ? recordKey : recordValue)(original);
@@ -103,7 +113,10 @@ export function Produce(props: {
   const when = timingOptions(timing);
 
   const asked = useRef<string>(undefined);
+  // An Idempotency-Key would add a header to the record, and deliver it later at an unknown offset.
+  const unanswered = useRef<RequestError>(undefined);
   async function run(confirm: boolean): Promise<Result> {
+    if (unanswered.current !== undefined && !confirm) throw unanswered.current;
     const joined = headers.find(
       (header) => isAdded(header) && header.value === "" && /=|:\s/.test(header.key),
     );
@@ -114,16 +127,34 @@ export function Produce(props: {
     const route = path`/topics/${target}/records`;
     const query = {
       keySubject: keySubject || null,
+      keyVersion: keySchema?.version,
+      keyMessage: keySchema?.message,
       valueSubject: valueSubject || null,
+      valueVersion: valueSchema?.version,
+      valueMessage: valueSchema?.message,
       ...when.query,
     };
     // A confirmation covers only the request that the broker has asked about.
     const question = JSON.stringify([route, query, record]);
     const careful = !(confirm && asked.current === question);
-    asked.current = question;
+    const failed = (error: RequestError): never => {
+      if (error.code === "CONFIRMATION_REQUIRED") asked.current = question;
+      // Only a status of 400 to 499 promises that nothing was written.
+      if (error.status >= 400 && error.status < 500) throw error;
+      const reason =
+        error.status === 0 ? "The broker did not answer" : `The write failed: ${error.message}`;
+      unanswered.current = confirmationRequired(
+        `${reason}. The record may be written all the same, so look for it first. Sending it again can write it twice.`,
+      );
+      throw unanswered.current;
+    };
     const {
       results: [result],
-    } = await send<ProduceResponse>("POST", route + queryString({ ...query, careful }), record);
+    } = await send<ProduceResponse>(
+      "POST",
+      route + queryString({ ...query, careful }),
+      record,
+    ).catch(failed);
     if (result === undefined || "error" in result) throw new Error(result?.error.message);
     if (result.duplicate === true) {
       return nothingToDo(
@@ -141,20 +172,24 @@ export function Produce(props: {
     partition: chosenPartition,
     "key-subject": keySubject || undefined,
     "value-subject": valueSubject || undefined,
+    "value-version": valueSchema?.version ?? undefined,
+    "message-name": valueSchema?.message,
     ...((keySubject || valueSubject) && REGISTRY_OPTION),
     ...when.flags,
   };
+  const command =
+    isLater && (timing.id !== "" || timing.kind === "cron")
+      ? scheduleCommand(target, timing.id, content, flags)
+      : commandFor(target, content, flags);
+  const hasTemplate = { key: keySubject && !keySchema, value: valueSubject && !valueSchema };
   const timingFields = <TimingFields timing={timing} scheduled={scheduled} onChange={setTiming} />;
   const brokenJson = form === "text" && /^\s*[[{]/.test(value) && !isJson(value);
   return (
     <ActionDialog
       title={original ? "Send again" : scheduled ? "Schedule a record" : "Produce a record"}
       action={isLater ? "Schedule" : "Send"}
-      command={
-        isLater && (timing.id !== "" || timing.kind === "cron")
-          ? scheduleCommand(target, timing.id, content, flags)
-          : commandFor(target, content, flags)
-      }
+      // The command cannot choose a key's version.
+      command={keySchema ? undefined : command}
       run={run}
       onDone={onDone}
     >
@@ -181,18 +216,18 @@ export function Produce(props: {
         onChange={setValue}
         hint={
           valueSubject !== ""
-            ? `JSON, which the broker encodes with the latest schema of ${valueSubject}.`
+            ? `JSON, which the broker encodes with ${valueSchema ? `the original's schema, version ${valueSchema.version}` : "the latest schema"} of ${valueSubject}.`
             : brokenJson
               ? "This is not valid JSON. It is sent as typed."
               : undefined
         }
       />
-      {(keySubject || valueSubject) && (
+      {(hasTemplate.key || hasTemplate.value) && (
         <div class="row">
-          {keySubject && (
+          {hasTemplate.key && (
             <Button compact label="Insert key template" onClick={() => insert("key")} />
           )}
-          {valueSubject && (
+          {hasTemplate.value && (
             <Button compact label="Insert value template" onClick={() => insert("value")} />
           )}
         </div>
@@ -211,13 +246,13 @@ export function Produce(props: {
         <div class="fields">
           <Select
             label="Key subject"
-            options={options}
+            options={optionsOf(own.key)}
             value={keySubject}
             onChange={(subject) => choose("key", subject)}
           />
           <Select
             label="Value subject"
-            options={options}
+            options={optionsOf(own.value)}
             value={valueSubject}
             onChange={(subject) => choose("value", subject)}
           />

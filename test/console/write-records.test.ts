@@ -1,8 +1,9 @@
 /** Drives producing, importing, scheduling and changing schemas in Chromium. `SCREENSHOTS` names a directory for pictures. */
-import type { Browser, Locator, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import type { Browser, Locator, Page, Route } from "playwright-core";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { Admin, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { SchemaRegistry } from "../../src/client/schema/index.ts";
+import { frame } from "../../src/schema/framing.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { accessibilityViolations, launchBrowser, openTab, PHONE } from "./browser.ts";
 
@@ -73,15 +74,19 @@ async function picture(name: string): Promise<void> {
   if (directory !== undefined) await page.screenshot({ path: `${directory}/write-${name}.png` });
 }
 
-it("checks a whole file, and continues it after a lost answer, Escape and a reload", async () => {
-  const values = Array.from({ length: 5000 }, (_, n) => `v${n}`);
-  const lines = values.map((value, n) => JSON.stringify({ value, timestamp: n }));
-  const choose = (content: readonly string[]) =>
-    field("File").setInputFiles({
-      name: "dump.jsonl",
-      mimeType: "text/plain",
-      buffer: Buffer.from(content.join("\r\n")),
-    });
+const choose = (lines: readonly string[], name = "dump.jsonl") =>
+  field("File").setInputFiles({
+    name,
+    mimeType: "text/plain",
+    buffer: Buffer.from(lines.join("\r\n")),
+  });
+const numberedLines = (length: number) =>
+  Array.from({ length }, (_, n) => JSON.stringify({ value: `v${n}`, timestamp: n }));
+const storedLines = async (topic: string) =>
+  (await stored(topic)).map(({ timestamp, value }) => JSON.stringify({ value, timestamp }));
+
+it("checks a whole file, repeats a lost request, and names the line for the rest after Escape", async () => {
+  const lines = numberedLines(5000);
   await openAs("topics/bulk?dialog=import");
   await choose(lines.with(1500, '{"value":{"base64":"!"}}'));
   await press("Import");
@@ -100,24 +105,49 @@ it("checks a whole file, and continues it after a lost answer, Escape and a relo
   });
   await choose(lines);
   await press("Import");
-  await warns("stopped after 1,000 of 5,000 records, and some more may be written");
-  await picture("import-lost");
-  await press("Continue");
-  await warns("stopped after 3,000 of 5,000 records");
+  await warns(
+    "It has written lines 1 to 3,000. For the rest, import the file with 3001 as its first line.",
+  );
   await picture("import-escape");
 
   await open("topics/bulk?dialog=import");
-  await choose(lines.slice(1));
-  await press("Continue");
-  await warns("differ from those of the import that stopped");
+  await field("First line").fill("3001");
   await choose(lines);
-  await press("Continue");
-  await shows("Imported 5,000 records.");
-  expect((await stored("bulk")).map(({ timestamp, value }) => [timestamp, value])).toEqual([
-    ...values.entries(),
-  ]);
-  await open("topics/bulk?dialog=import");
-  await dialog().getByRole("button", { name: "Import", exact: true }).waitFor();
+  await press("Import from line 3,001");
+  await shows("Imported 2,000 records from line 3,001 on.");
+  expect(await storedLines("bulk")).toEqual(lines);
+});
+
+it("names the lines in doubt when its broker is gone, and skips none after the topic is emptied", async () => {
+  await admin.createTopics([{ name: "emptied", partitions: 1 }]);
+  const lines = numberedLines(3000);
+  await openAs("topics/emptied?dialog=import");
+  await page.route(/\/import\?.*firstLine=1001/, async (route) => {
+    await route.fetch();
+    await route.abort();
+  });
+  await choose(lines);
+  await press("Import");
+  const progress = "It has written lines 1 to 1,000. It may have written lines 1,001 to 2,000.";
+  await warns(progress);
+  await picture("import-waiting");
+  await page.clock.setFixedTime(Date.now() + 180_000);
+  await warns(
+    `${progress} For the rest, import the file with 1001 as its first line, which can write lines 1,001 to 2,000 twice.`,
+  );
+  await picture("import-lost");
+  expect(await accessibilityViolations(page)).toEqual([]);
+  expect(await field("First line").inputValue()).toBe("1001");
+  await choose(lines, "other.jsonl");
+  await expect.poll(() => field("First line").inputValue()).toBe("1");
+
+  await page.unrouteAll();
+  await admin.deleteRecords([{ topic: "emptied", partition: 0, beforeOffset: 2000 }]);
+  await open("topics/emptied?dialog=import");
+  await choose(lines);
+  await press("Import");
+  await shows("Imported 3,000 records.");
+  expect(await storedLines("emptied")).toEqual(lines);
 });
 
 it("changes only the edited bytes of a record", async () => {
@@ -307,58 +337,82 @@ it("sends a copy to the original's partition, wherever its producer put the key"
   }
 });
 
-it("asks before it imports records whose schema id is another cluster's", async () => {
+it("asks once about the schemas of a whole file, also if the topic's subject has their id", async () => {
   await admin.createTopics([{ name: "typed", partitions: 1 }]);
-  await registry.register("typed-value", { schemaType: "AVRO", schema: '"int"' });
+  const id = await registry.register("typed-value", { schemaType: "AVRO", schema: '"int"' });
   await openAs("topics/typed?dialog=import");
-  const buffer = Buffer.from('{"value":{"base64":"AAAAJw8O"}}\n');
-  await field("File").setInputFiles({ name: "plain.jsonl", mimeType: "text/plain", buffer });
+  const framed = JSON.stringify({ value: { base64: frame(id, Buffer.of(2)).toString("base64") } });
+  await choose([...Array(1000).fill(framed), '{"value":"plain"}']);
   await press("Import");
-  await warns("is not encoded with the subject typed-value");
+  await warns(/the same id can mean another schema.*is not encoded with the subject typed-value/);
+  await picture("import-schemas");
   expect(await stored("typed")).toEqual([]);
   await field("Make this change anyway").check();
   await press("Import");
-  await shows("Imported 1 record.");
+  await shows("Imported 1,001 records.");
 });
 
-it("lets only one of two tabs write a file that both have checked", async () => {
-  await admin.createTopics([{ name: "twice", partitions: 1 }]);
-  const context = await browser.newContext({ ignoreHTTPSErrors: true });
-  onTestFinished(() => context.close());
-  const own = page;
-  page = await context.newPage();
-  await openAs("topics/twice?dialog=import");
-  await field("File").waitFor();
-  const tabs = [page, await context.newPage()];
-  await tabs[1].goto(page.url());
-  const checked = tabs.map(() => Promise.withResolvers<void>());
-  const buffer = Buffer.from('{"value":"a"}\n{"value":"b"}\n');
-  for (const [at, tab] of tabs.entries()) {
-    await tab.route(/import\/check/, async (route) => {
-      checked[at].resolve();
-      await Promise.all(checked.map(({ promise }) => promise));
-      await route.continue();
-    });
-    await tab.getByLabel("File").setInputFiles({ name: "f", mimeType: "text/plain", buffer });
-    await tab.getByRole("button", { name: "Import", exact: true }).click();
-  }
-  const results = await Promise.all(
-    tabs.map((tab) => tab.getByText(/Imported 2|Another import/).textContent()),
+it.each([
+  ["Keep the file's partitions", "kept", 2],
+  ["Place by key", "hashed", 1],
+])("imports a key from two partitions only after the choice %s", async (choice, topic, count) => {
+  await admin.createTopics([{ name: topic, partitions: 2 }]);
+  await openAs(`topics/${topic}?dialog=import`);
+  await choose(
+    [0, 1].map((partition) => JSON.stringify({ topic, partition, key: "k", value: "v" })),
   );
-  expect(results.filter((text) => text?.startsWith("Imported"))).toHaveLength(1);
-  expect(await stored("twice")).toHaveLength(2);
-  page = own;
-});
-
-it("keeps the partitions of an export that returns to its own topic", async () => {
-  await admin.createTopics([{ name: "home", partitions: 2 }]);
-  const lines = [0, 1].map((partition) =>
-    JSON.stringify({ topic: "home", partition, key: "k", value: "v" }),
-  );
-  await openAs("topics/home?dialog=import");
-  const buffer = Buffer.from(lines.join("\n"));
-  await field("File").setInputFiles({ name: "home.ndjson", mimeType: "text/plain", buffer });
+  await press("Import");
+  await warns(/Nothing was imported.*its key belongs in partition/);
+  await picture("import-partitions");
+  await field("Partitions").selectOption(choice);
   await press("Import");
   await shows("Imported 2 records.");
-  expect((await stored("home")).map(({ partition }) => partition).sort()).toEqual([0, 1]);
+  expect(new Set((await stored(topic)).map(({ partition }) => partition)).size).toBe(count);
+});
+
+it("keeps the schema version and the message type of an edited key and value", async () => {
+  await admin.createTopics([{ name: "events", partitions: 1 }]);
+  const register = (part: string, more: string) =>
+    registry.register(`events-${part}`, {
+      schemaType: "PROTOBUF",
+      schema: `syntax = "proto3"; message Charge { int32 cents = 1; } message Refund { int32 cents = 1; ${more} }`,
+    });
+  const id = await register("key", "");
+  await register("value", "");
+  for (const part of ["key", "value"]) await register(part, "string reason = 2;");
+  const refund = (cents: number) => frame(id, Buffer.of(2, 2, 8, cents));
+  await producer.send({ topic: "events", key: refund(1), value: refund(100) });
+  await openAs("topics/events?record=0-0&dialog=resend");
+  await field("Value subject").selectOption("events-value");
+  await field("Value").fill('{"cents":101}');
+  await shows("--value-version 1 --message-name 1");
+  await field("Key subject").selectOption("events-key");
+  await field("Key").fill('{"cents":2}');
+  await picture("edit-schema");
+  await press("Send");
+  await shows("Wrote offset 1");
+  expect((await stored("events"))[1]).toMatchObject({
+    key: refund(2).toString(),
+    value: refund(101).toString(),
+  });
+});
+
+it("asks before it sends a record again whose answer was lost", async () => {
+  await admin.createTopics([{ name: "once", partitions: 1 }]);
+  await openAs("topics/once?dialog=produce");
+  const lose = async (route: Route) => {
+    await route.fetch();
+    await route.abort();
+  };
+  await page.route(/records\?careful/, lose, { times: 1 });
+  await field("Value").fill("pay");
+  for (let click = 0; click < 2; click++) {
+    await press("Send");
+    await warns("Sending it again can write it twice");
+  }
+  await picture("send-lost");
+  await field("Make this change anyway").check();
+  expect(await stored("once")).toHaveLength(1);
+  await press("Send");
+  await shows("Wrote offset 1 ");
 });

@@ -8,6 +8,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { rebalance } from "../../src/cli/kubernetes/setup.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
+import { partitionOfKey } from "../../src/core/base/murmur2.ts";
+import { frame, frameInHeader } from "../../src/schema/framing.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 import { callApi } from "../support/http-api.ts";
@@ -120,6 +122,83 @@ test("a cursor does not apply to a topic that was deleted and created again", as
   const { json, status } = await post(`again/import?cursor=${cursor}`, records);
   expect([status, json.error.field]).toEqual([400, "cursor"]);
   expect(await stored("again")).toEqual([]);
+});
+
+test("an import needs a choice unless the file's partitions are those of its keys", async () => {
+  await admin.createTopics([
+    { name: "placed", partitions: 3 },
+    { name: "single", partitions: 1 },
+  ]);
+  const home = partitionOfKey("k", 3);
+  const away = (home + 1) % 3;
+  async function write(topic: string, query: string, records: readonly object[]) {
+    const { cursor } = (await post(`${topic}/import/check`, [{ value: "" }])).json;
+    return (await post(`${topic}/import?cursor=${cursor}${query}`, records)).json.error;
+  }
+  for (const [record, reason] of [
+    [{ key: "k", partition: away }, `its key belongs in partition ${home} of placed`],
+    [{ key: "k", partition: 5 }, "placed has only 3 partitions"],
+    [{ key: null, partition: 3 }, "placed has only 3 partitions"],
+  ] as const) {
+    const records = [{ value: "refused" }, { ...record, value: "refused" }];
+    const error = {
+      field: "keepPartitions",
+      message: expect.stringMatching(`^line 2 .*${reason}`),
+    };
+    expect((await post("placed/import/check", records)).json.error).toMatchObject(error);
+    expect(await write("placed", "", records)).toMatchObject(error);
+    expect(await write("single", "", records)).toBeUndefined();
+  }
+  await write("placed", "", [
+    { key: "k", value: "agreed", partition: home },
+    { key: "k", value: "unnamed" },
+    { value: "keyless", partition: away },
+  ]);
+  await write("placed", "&keepPartitions=true", [{ key: "k", value: "kept", partition: away }]);
+  await write("placed", "&keepPartitions=false", [{ key: "k", value: "hashed", partition: away }]);
+  const { records } = (await api("GET /topics/placed/records")).json;
+  expect(Object.fromEntries(records.map(({ partition, value }) => [value, partition]))).toEqual({
+    agreed: home,
+    unnamed: home,
+    keyless: away,
+    kept: away,
+    hashed: home,
+  });
+});
+
+test("an import's check doubts every schema id, even one of the topic's subject, but no GUID of it", async () => {
+  await admin.createTopics(["paid", "untyped"].map((name) => ({ name, partitions: 1 })));
+  const { json } = await registry("POST", "/subjects/paid-value/versions", { schema: '"int"' });
+  const doubts = async (topic: string, record: object) =>
+    (await post(`${topic}/import/check`, [record])).json.doubts;
+  const wrapped = (bytes: Uint8Array) => ({ base64: Buffer.from(bytes).toString("base64") });
+  const framed = wrapped(frame(json.id, Buffer.of(2)));
+  const byId = [expect.stringContaining("the same id can mean another schema")];
+  expect(await doubts("paid", { value: framed })).toEqual(byId);
+  expect(await doubts("untyped", { key: framed, value: null })).toEqual(byId);
+  expect(await doubts("untyped", { key: wrapped(Buffer.alloc(8)), value: "plain" })).toEqual([]);
+  expect(await doubts("paid", { value: "plain" })).toEqual([
+    expect.stringContaining("not encoded with the subject paid-value"),
+  ]);
+  const { data, header } = frameInHeader(json.guid, Buffer.of(2), "AVRO");
+  const headers = { __value_schema_id: wrapped(header) };
+  expect(await doubts("paid", { value: wrapped(data), headers })).toEqual([]);
+});
+
+test("a read names a record's Protobuf message in a form that a write takes", async () => {
+  await admin.createTopics([{ name: "events", partitions: 1 }]);
+  const schema =
+    'syntax = "proto3"; message A { int32 n = 1; } message B { message C { int32 n = 1; } }';
+  await registry("POST", "/subjects/events-value/versions", { schema, schemaType: "PROTOBUF" });
+  const write = (message: string) =>
+    api(`POST /topics/events/records?valueSubject=events-value&valueMessage=${message}`, {
+      value: { n: 1 },
+    });
+  for (const message of ["B.C", "1.0", "A"]) await write(message);
+  expect((await write("2")).status).toBe(400);
+  const { records } = (await api("GET /topics/events/records")).json;
+  expect(records.map(({ valueSchema }) => valueSchema.message)).toEqual(["1.0", "1.0", "0"]);
+  expect(records[1].value).toBe(records[0].value);
 });
 
 test("a cancellation with a revision spares a replacement, and survives runs", async () => {

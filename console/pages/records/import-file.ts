@@ -1,15 +1,13 @@
 /** Cuts a file into the parts that an import sends. The broker checks what the lines contain. */
-export interface ImportOptions {
-  /** `lines` makes each line the value of a record. */
-  readonly input: "json" | "lines";
-  readonly keepPartitions: boolean;
-}
+
+/** `lines` makes each line the value of a record. */
+export type Input = "json" | "lines";
 
 const PART_COUNT = 1000;
 const PART_LENGTH = 512 * 1024;
 
 /** Each line of the file as a line of a dump. Empty lines stay, so that the numbers are the file's. */
-export function dumpLinesOf(bytes: ArrayBuffer, input: ImportOptions["input"]): string[] {
+export function dumpLinesOf(bytes: ArrayBuffer, input: Input): string[] {
   const text = textOf(bytes);
   const lines = text.split(text.includes("\n") ? /\r*\n/ : "\r");
   if (lines.at(-1) === "") lines.pop();
@@ -39,15 +37,4 @@ export function partEnd(lines: readonly string[], from: number): number {
     if (length > PART_LENGTH && at > from) return at;
   }
   return last;
-}
-
-/** FNV-1a, continued from `earlier`. Browsers offer stronger hashes only to pages with TLS. */
-export function hashOf(lines: readonly string[], earlier = 0x811c9dc5): number {
-  let hash = earlier;
-  for (const line of lines) {
-    for (let at = 0; at <= line.length; at++) {
-      hash = Math.imul(hash ^ (at < line.length ? line.charCodeAt(at) : 10), 0x01000193);
-    }
-  }
-  return hash;
 }

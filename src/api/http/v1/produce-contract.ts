@@ -48,7 +48,10 @@ export type NewRecord = z.infer<typeof NewRecord>;
 
 const subject = z.string().min(1).optional().describe("Encode JSON with this subject's schema");
 const version = whole(1, 2_147_483_647).optional().describe("Default: the subject's latest");
-const messageName = z.string().optional().describe("Default: the first Protobuf message");
+const messageName = z
+  .string()
+  .optional()
+  .describe("A Protobuf message's name, or its indexes such as 1.0. Default: the first");
 
 export const ProduceQuery = z.strictObject({
   acks: z.enum(["all", "1", "0"]).default("all"),
@@ -110,16 +113,16 @@ export const ProduceResponse = z.object({
 export type ProduceResponse = z.infer<typeof ProduceResponse>;
 
 export const ImportCheckQuery = z.strictObject({
-  keepPartitions: flag.default(false).describe("Write each record to the partition that it names"),
+  keepPartitions: flag
+    .optional()
+    .describe(
+      "true writes each record to the partition that it names, and false to its key's. Default: refuse a record for which they differ",
+    ),
   firstLine: whole(1, 2_147_483_647)
     .default(1)
     .describe("The number of the body's first line in its file, for errors"),
 });
 export type ImportCheckQuery = z.output<typeof ImportCheckQuery>;
-
-export const CarefulCheckQuery = ImportCheckQuery.extend({
-  careful: flag.default(false).describe("Refuse a record without its topic's schema"),
-});
 
 export const ImportQuery = ImportCheckQuery.extend({
   cursor: z.string().describe("Of the previous response. Use it for one body only"),
@@ -130,3 +133,8 @@ export const ImportPart = z.object({
   cursor: z.string().describe("For the next request that writes"),
 });
 export type ImportPart = z.infer<typeof ImportPart>;
+
+export const CheckedImportPart = ImportPart.extend({
+  doubts: z.array(z.string()).describe("Why consumers may misread these records. Ask the user"),
+});
+export type CheckedImportPart = z.infer<typeof CheckedImportPart>;

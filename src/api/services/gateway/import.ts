@@ -34,6 +34,30 @@ const BATCH_BYTES = 512 * 1024;
 const ATTEMPT_MS = 8_000;
 const RETRY_MS = 100;
 
+/**
+ * For a caller who has not chosen between the records' partitions and their keys' partitions. Rejects
+ * unless both agree, because only the caller knows where the topic's producers will put a key.
+ */
+export async function undisputed(
+  { caller, gateway, topic }: ImportTarget,
+  records: readonly Imported[],
+): Promise<readonly Imported[]> {
+  const { length: count } = (await gateway.topic(caller, topic)).partitions;
+  if (count === 1) return records.map((record) => ({ ...record, partition: 0 }));
+  for (const { key, partition, place } of records) {
+    if (partition === undefined) continue;
+    const own = key === null ? partition : partitionOfKey(key, count);
+    if (own === partition && partition < count) continue;
+    const conflict =
+      partition < count
+        ? `its key belongs in partition ${own} of ${topic}. Keep the file's partitions if the topic has as many as the file's source and its producers hash keys in their own way, as kcat and librdkafka do. Place the records by key if its producers use murmur2, as Java's client and Ottla's do. The wrong choice splits a key's records between two partitions`
+        : `${topic} has only ${count} partitions. Add partitions to keep the file's, or place the records by key, which uses murmur2 as Java's client and Ottla's do`;
+    const message = `${place} is from partition ${partition}, but ${conflict}`;
+    throw new OttlaError("INVALID_REQUEST", message, { field: "keepPartitions" });
+  }
+  return records;
+}
+
 /** Rejects with the refusal of the first record that the topic would not take. */
 export async function checkImport(
   { caller, gateway, topic }: ImportTarget,

@@ -14,6 +14,10 @@ import type { Exchange } from "../../exchange.ts";
 import { openRegistry } from "../routes/subjects.ts";
 import type { Part } from "./record-decoder.ts";
 
+const PARTS = ["key", "value"] as const;
+const SCHEMA_ID_DOUBT =
+  "the records name their schemas by id. If the file is from another cluster, the same id can mean another schema here, and consumers then read wrong values without an error. Import it only if it is from this cluster, or if `ottla schema import` has copied its schemas with their ids";
+
 /** Call it after a schema has encoded the records. Rejects with CONFIRMATION_REQUIRED. */
 export async function refuseLikelyMistakes(
   exchange: Exchange,
@@ -38,18 +42,33 @@ export async function refuseLikelyMistakes(
   ]);
 }
 
-export async function schemaDoubts(
+/** Each text is the same for every part of a file, so that a client can ask once about all parts. */
+export async function importDoubts(
+  exchange: Exchange,
+  topic: string,
+  records: readonly PlainRecord[],
+): Promise<string[]> {
+  // A dump does not name its registry. A GUID follows from the schema's text, but an id does not.
+  const hasIds = PARTS.some((part) =>
+    records.some((record) => {
+      const framed = record[part] === null ? undefined : frameOf(record, part);
+      return framed !== undefined && "id" in framed && framed.id > 0;
+    }),
+  );
+  const doubts = await schemaDoubts(exchange, topic, records);
+  return [...(hasIds ? [SCHEMA_ID_DOUBT] : []), ...doubts.filter((each) => each !== undefined)];
+}
+
+async function schemaDoubts(
   exchange: Exchange,
   topic: string,
   records: readonly PlainRecord[],
 ): Promise<readonly (string | undefined)[]> {
   if (!exchange.context.names.includes("registry")) return [];
-  const parts = (["key", "value"] as const)
-    .map((part) => ({
-      part,
-      frames: records.flatMap((record) => (record[part] === null ? [] : [frameOf(record, part)])),
-    }))
-    .filter(({ frames }) => frames.length > 0);
+  const parts = PARTS.map((part) => ({
+    part,
+    frames: records.flatMap((record) => (record[part] === null ? [] : [frameOf(record, part)])),
+  })).filter(({ frames }) => frames.length > 0);
   if (parts.length === 0) return [];
   const { session } = await openRegistry(exchange);
   const state = await session.current().catch(() => undefined);
@@ -67,7 +86,6 @@ export async function schemaDoubts(
     }
     const name = resolveAlias(state, subject);
     if (latestOf(state, name) === undefined) return undefined;
-    // The ids in another cluster's records mean other schemas, or none.
     const own = new Set(state.versionsOf(name).flatMap(({ guid, id }) => [id, guid]));
     if (frames.every((each) => each && own.has("id" in each ? each.id : each.guid)))
       return undefined;

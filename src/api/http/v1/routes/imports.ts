@@ -1,21 +1,25 @@
 /** The routes that import a file in parts: check every part first, and then write each once. */
 
 import { OttlaError } from "../../../../core/model/errors.ts";
-import { refuseDoubts } from "../../../../core/model/write-doubts.ts";
-import { checkImport, nextCursor, writeImport } from "../../../services/gateway/import.ts";
+import {
+  checkImport,
+  nextCursor,
+  undisputed,
+  writeImport,
+} from "../../../services/gateway/import.ts";
 import { decodeImportCursor, encodeImportCursor } from "../../../services/gateway/import-cursor.ts";
 import { invalid } from "../../errors.ts";
 import { bodyText } from "../../json-body.ts";
 import { requireQuota } from "../../quota.ts";
 import { countsAsInternal } from "../internal.ts";
 import {
-  CarefulCheckQuery,
-  type ImportCheckQuery,
+  CheckedImportPart,
+  ImportCheckQuery,
   ImportPart,
   ImportQuery,
   NewRecord,
 } from "../produce-contract.ts";
-import { schemaDoubts } from "../records/careful-write.ts";
+import { importDoubts } from "../records/careful-write.ts";
 import { collectRecords, NDJSON_TYPE, recordsOfDump } from "../records/record-input.ts";
 import { type Call, type Route, route } from "../route.ts";
 
@@ -26,14 +30,14 @@ export const IMPORT_ROUTES: readonly Route[] = [
     api: "records",
     name: "checkImport",
     summary: "Check lines of a dump without writing them, and get the cursor that starts an import",
-    query: CarefulCheckQuery,
+    query: ImportCheckQuery,
     accepts: { [NDJSON_TYPE]: NewRecord },
-    response: ImportPart,
+    response: CheckedImportPart,
     handle: async (call) => {
       const { records, target } = await checked(call);
-      if (call.query.careful)
-        refuseDoubts(await schemaDoubts(call.exchange, target.topic, records));
-      return { records: records.length, cursor: encodeImportCursor(await nextCursor(target)) };
+      const doubts = await importDoubts(call.exchange, target.topic, records);
+      const cursor = encodeImportCursor(await nextCursor(target));
+      return { records: records.length, cursor, doubts };
     },
   }),
   route({
@@ -70,8 +74,9 @@ async function checked({
   }
   const text = await bodyText(exchange, [NDJSON_TYPE]);
   const most = exchange.context.limits.recordsCount;
-  const records = await collectRecords(exchange, recordsOfDump(text, most, query));
+  const given = await collectRecords(exchange, recordsOfDump(text, most, query));
   const target = { gateway, caller: exchange.caller, topic };
+  const records = query.keepPartitions === undefined ? await undisputed(target, given) : given;
   await checkImport(target, records);
   return { records, target };
 }

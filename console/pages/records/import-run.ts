@@ -66,13 +66,13 @@ async function write(run: ImportRun, firstCursor: string): Promise<Result | unde
     run.onStopped(from);
     const risk = unsureEnd > from ? `, which can write ${span(from, unsureEnd)} twice` : "";
     return partlyDone(
-      `The import of ${run.fileName} into ${run.topic} has stopped. ${reason} ${progress()} For the rest, import the file with ${from + 1} as its first line${risk}.`,
+      `${reason} The import of ${run.fileName} into ${run.topic} has stopped. ${progress()} For the rest, import the file with ${from + 1} as its first line${risk}.`,
     );
   };
   run.onStatus({ text: "Writing" });
   let reason = "";
   while (from < lines.length) {
-    if (closed.aborted) return stopped(reason || "Its dialog was closed.");
+    if (closed.aborted) return stopped(reason || "The dialog was closed.");
     // The wall clock also counts the time for which the computer was asleep.
     if (reason !== "" && Date.now() - answeredMs > PATIENCE_MS) return stopped(reason);
     try {

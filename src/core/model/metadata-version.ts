@@ -108,6 +108,9 @@ export const CLOSED_PEERS_METADATA_VERSION = 14;
 /** Lists name a scheduled record's revision. An older leader would ignore it in a cancellation. */
 export const SCHEDULE_REVISIONS_METADATA_VERSION = 14;
 
+/** One record of `__scheduled` keeps the deduplication ids of several delivered records. */
+export const SHARED_EXPIRY_METADATA_VERSION = 14;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

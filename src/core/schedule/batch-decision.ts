@@ -3,7 +3,7 @@ import { AwaitedDeliveries } from "./awaited-deliveries.ts";
 import { hasSameTimes, recreated } from "./next-run.ts";
 import { mayHaveReceipt, receiptKey, renewedReceipt } from "./receipts.ts";
 import { type Change, type Due, pack, type Timing } from "./records.ts";
-import { type Holder, holderKey, holderOf, placeholder, verdictOf } from "./reservations.ts";
+import { type Holder, holderOf, placeholder, verdictOf } from "./reservations.ts";
 import type { TimeBounds } from "./steady-clock.ts";
 
 /** A client's record, as it would be stored if the partition held no other. */
@@ -15,6 +15,8 @@ export interface Candidate {
   readonly timing: Timing | undefined;
   readonly content: Uint8Array;
   readonly due?: Due | undefined;
+  /** Of the reservation's id, if it has one. */
+  readonly holderKey?: string | undefined;
   /** An ambiguous zone or expression. A schedule that an older release stored with it may keep it. */
   readonly refusalIfNew?: Error | undefined;
 }
@@ -34,12 +36,12 @@ export function lookupsOf(
 ): Record<"timings" | "holders", Map<string, string>> {
   const timings = new Map<string, string>();
   const holders = new Map<string, string>();
-  for (const { key, timing } of candidates) {
+  for (const { holderKey, key, timing } of candidates) {
     if (timing === undefined) continue;
-    const { cron, lane, reservation } = timing;
+    const { cron, lane } = timing;
     if (cron !== undefined) timings.set(key, lane);
     if (mayHaveReceipt(timing, nowMs)) timings.set(receiptKey(key, timing), lane);
-    if (reservation !== undefined) holders.set(holderKey(lane, reservation.id), lane);
+    if (holderKey !== undefined) holders.set(holderKey, lane);
   }
   return { timings, holders };
 }
@@ -82,12 +84,11 @@ export class BatchDecision {
     return [key, timing === undefined ? null : pack(timing, content)];
   }
 
-  #add({ content, due, key, timing }: Candidate, index: number): Change {
+  #add({ content, due, holderKey: name, key, timing }: Candidate, index: number): Change {
     // A cancellation is always named.
     const { lane, reservation } = timing as Timing;
-    if (reservation !== undefined) {
+    if (reservation !== undefined && name !== undefined) {
       const { holders, now } = this.#options;
-      const name = holderKey(lane, reservation.id);
       const holder = this.holders.get(name) ?? holders.get(name);
       const verdict = verdictOf(reservation, holder, now.earliestMs);
       if (verdict === "duplicate" || verdict === "conflict") this.duplicates.push(index);

@@ -13,6 +13,7 @@ import {
   decodeContent,
   deliveredBytes,
   idOfKey,
+  keyOfContent,
   pack,
 } from "./records.ts";
 import { targetRefusal } from "./request.ts";
@@ -40,7 +41,7 @@ export function refusalOfPending(
   config: Pick<TopicConfig, "cleanupPolicy" | "maxMessageBytes">,
 ): OttlaError | undefined {
   const sizeBytes = deliveredBytes(content, idOfKey(key));
-  return targetRefusal(topic, config, { hasKey: decodeContent(content).key !== null, sizeBytes });
+  return targetRefusal(topic, config, { hasKey: keyOfContent(content) !== null, sizeBytes });
 }
 
 export function draftClaim(records: readonly PendingRecord[], options: ClaimOptions): ClaimDraft {
@@ -54,9 +55,9 @@ export function draftClaim(records: readonly PendingRecord[], options: ClaimOpti
     appendDelivery(builder, decodeContent(record.content), idOfKey(record.key), record.dueMs);
     dueTimes.push(record.dueMs);
     changes.push([record.key, nextOccurrence(record, options)]);
-    changes.push(...keptAfterClaim(record.key, record.timing));
     changes.push(...receiptsOfClaim(record.key, record.timing, options.nowMs));
   }
+  changes.push(...keptAfterClaim(records, options.metadataVersion));
   return { changes, body: builder.section(), dueTimes };
 }
 

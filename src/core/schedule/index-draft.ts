@@ -1,11 +1,12 @@
 /**
- * Turns records of `__scheduled` into one atomic write to its index. The index has these keys:
+ * Collects records of `__scheduled` in memory, and turns them into one atomic write to its index. A
+ * record that ends before that write never reaches the database. The index has these keys:
  *
  * | Key | Value |
  * |---|---|
  * | `p` | The `Position` in the log |
  * | `d<lane>\0<due time><offset>` | A pending record, in the order of delivery |
- * | `n<lane>` | How many of those the lane has |
+ * | `n<lane>` | How many of those the lane has. An expiry lane counts their reservations |
  * | `r<topic> <id>` | The id's `Entry` |
  * | `s<producer id><offset>` | A record of an open transaction |
  * | `u<topic> <id>` | The `Holder` of a deduplication id |
@@ -15,9 +16,11 @@
 import { EMPTY_BYTES, readInt64, utf8, writeInt64 } from "../base/bytes.ts";
 import type { LeaderEpoch, Offset, ProducerId } from "../model/ids.ts";
 import { compareDue, type DuePlace } from "../model/schedules.ts";
+import { type DraftRecord, LaneDraft, type LaneScan, type Visit } from "./lane-draft.ts";
 import {
   type Change,
   isFirstOfKey,
+  isKeptKey,
   isRecordKey,
   pack,
   type Reservation,
@@ -25,9 +28,10 @@ import {
   unpack,
 } from "./records.ts";
 import {
-  changedHolders,
+  countOf,
   type Holder,
   type HolderStep,
+  holderAfter,
   holderKey,
   holderOf,
   isPlaceholderKey,
@@ -55,6 +59,23 @@ export interface Entry {
 interface Pending extends Pick<Timing, "lane" | "dueMs"> {
   /** Ends the record's reservation. */
   readonly release?: HolderStep | undefined;
+  /** The same for a record with `reservations`. */
+  readonly releases?: readonly HolderStep[] | undefined;
+}
+
+/** What the draft knows about one id. */
+interface Slot {
+  /** Undefined if the database's entry is to be deleted. */
+  entry: Entry | undefined;
+  /** The pending record, unless the database has it. */
+  record: DraftRecord | undefined;
+  readonly isStored: boolean;
+}
+
+export interface LaneChange {
+  readonly count: number;
+  /** The earliest place that became deliverable. */
+  readonly added: DuePlace | undefined;
 }
 
 type Counts = Pick<ReadonlyMap<string, number>, "get">;
@@ -102,120 +123,225 @@ export function unpackChange(bytes: Uint8Array): Change {
   return [head[0], body.length === 0 ? null : body];
 }
 
-/** Whether the draft must be given the id's stored entry. */
-export function needsEntry(change: Change): boolean {
+/** Whether the id may have an entry already. */
+function needsEntry(change: Change): boolean {
   return isRecordKey(change[0]) && !isFirstOfKey(change);
 }
 
+/**
+ * A run of records is added in four calls: `missingEntries`, `load`, `add` or `endStaged` for each,
+ * and `settle` with the holders of `missingHolders`.
+ */
 export class IndexDraft {
-  /** The new number of pending records of each lane that changed. */
-  readonly counts = new Map<string, number>();
-  /** The earliest place in each lane that became deliverable. */
-  readonly added = new Map<string, DuePlace>();
   holds: number;
   readonly #storedCounts: Counts;
-  readonly #steps: HolderStep[] = [];
-  readonly #entries: Map<string, Entry>;
-  readonly #changed = new Set<string>();
-  readonly #writes: IndexWrite[] = [];
+  readonly #slots = new Map<string, Slot>();
+  readonly #lanes = new Map<string, LaneDraft>();
+  readonly #holders = new Map<string, Holder | undefined>();
+  readonly #copies = new Map<string, Uint8Array | undefined>();
+  readonly #staged: IndexWrite[] = [];
+  /** The steps that wait for their id's stored holder, until `settle`. */
+  readonly #waiting = new Map<string, HolderStep[]>();
+  /** The lanes that have changed since `settle`, with the earliest new place of each. */
+  readonly #touched = new Map<LaneDraft, DuePlace | undefined>();
 
-  constructor(entries: Map<string, Entry>, counts: Counts, holds: number) {
-    this.#entries = entries;
+  /** `counts` must have the database's count of each lane that the draft has not changed. */
+  constructor(counts: Counts, holds: number) {
     this.#storedCounts = counts;
     this.holds = holds;
+  }
+
+  /** About the number of keys that `writes` has. */
+  get size(): number {
+    return this.recordKeysCount + this.#holders.size + this.#copies.size + this.#staged.length;
+  }
+
+  /** The part of `size` that is for records and their entries. */
+  get recordKeysCount(): number {
+    return 2 * this.#slots.size;
+  }
+
+  /** The changed claims and bindings. Undefined deletes one. */
+  get copies(): ReadonlyMap<string, Uint8Array | undefined> {
+    return this.#copies;
+  }
+
+  /** Whether the draft replaces the database's entry, holder, claim or binding. */
+  has(key: string): boolean {
+    return this.#holders.has(key) || this.#slots.has(key) || this.#copies.has(key);
+  }
+
+  /** Undefined if the key is deleted, or is not in the draft. */
+  head(key: string): unknown {
+    const copy = this.#copies.get(key);
+    return copy ? unpack(copy).head : (this.#holders.get(key) ?? this.#slots.get(key)?.entry);
+  }
+
+  /** The timing of the id's pending record, unless the database has that record. */
+  timing(key: string): Timing | undefined {
+    return this.#slots.get(key)?.record?.timing;
+  }
+
+  scan(lane: string, from: DuePlace, visit: Visit): LaneScan {
+    return (this.#lanes.get(lane) ?? this.#newLane(lane)).scan(from, visit);
+  }
+
+  /** The keys whose stored entries the changes need. */
+  missingEntries(changes: readonly LoggedChange[]): string[] {
+    const keys = new Set<string>();
+    // An id that the changes begin with is not in the database.
+    const firsts = new Set<string>();
+    for (const { change } of changes) {
+      const [key] = change;
+      if (isFirstOfKey(change)) firsts.add(key);
+      else if (isRecordKey(key) && !this.#slots.has(key) && !firsts.has(key)) keys.add(key);
+    }
+    return [...keys];
+  }
+
+  load(entries: ReadonlyMap<string, Entry>): void {
+    for (const [key, entry] of entries)
+      this.#slots.set(key, { entry, record: undefined, isStored: true });
   }
 
   add({ change, offset, producerId }: LoggedChange): void {
     const [key, value] = change;
     if (isPlaceholderKey(key)) return;
-    if (!isRecordKey(key)) this.#writes.push([utf8(key), value ?? undefined]);
+    if (!isRecordKey(key)) this.#copies.set(key, value ?? undefined);
     else if (producerId < 0) this.#apply(change, offset);
     else {
-      this.#writes.push([stagedKey(producerId, offset), packChange(change)]);
+      this.#staged.push([stagedKey(producerId, offset), packChange(change)]);
       if (needsEntry(change)) this.#hold(key, 1);
     }
   }
 
-  /** Ends a record that `add` has staged. */
+  /** Ends a record that an earlier draft has staged. */
   endStaged({ change, offset, producerId }: LoggedChange, committed: boolean): void {
-    this.#writes.push([stagedKey(producerId, offset), undefined]);
+    this.#staged.push([stagedKey(producerId, offset), undefined]);
     if (committed) this.#apply(change, offset);
     if (needsEntry(change)) this.#hold(change[0], -1);
   }
 
-  /** The keys whose stored holders `writes` needs. */
-  get holderKeys(): string[] {
-    return [...new Set(this.#steps.map(({ key }) => key))];
+  /** The keys whose stored holders `settle` needs. */
+  missingHolders(): string[] {
+    return [...this.#waiting.keys()];
   }
 
-  /** Ends the draft. */
-  writes(
-    position: Position,
-    holders: ReadonlyMap<string, Holder> = new Map(),
-  ): readonly IndexWrite[] {
-    const writes = this.#writes;
-    for (const [key, holder] of changedHolders(this.#steps, holders)) {
-      writes.push([encode(key), holder && pack(holder)]);
-    }
-    for (const key of this.#changed) {
-      const entry = this.#entries.get(key) as Entry;
-      const isNeeded = entry.pending !== undefined || entry.holds > 0;
-      writes.push([encode(key), isNeeded ? pack(entry) : undefined]);
-    }
-    for (const [lane, count] of this.counts) {
-      writes.push([utf8(`n${lane}`), count > 0 ? pack([count]) : undefined]);
+  /** Ends a run of records. Returns what they changed in each lane. */
+  settle(holders: ReadonlyMap<string, Holder>): Map<string, LaneChange> {
+    for (const [key, steps] of this.#waiting)
+      this.#holders.set(key, steps.reduce(holderAfter, holders.get(key)));
+    const lanes = new Map<string, LaneChange>();
+    for (const [{ count, name }, added] of this.#touched) lanes.set(name, { count, added });
+    this.#waiting.clear();
+    this.#touched.clear();
+    return lanes;
+  }
+
+  *writes(position: Position): Generator<IndexWrite> {
+    yield* this.#staged;
+    for (const [key, value] of this.#copies) yield [encode(key), value];
+    for (const [key, holder] of this.#holders) yield [encode(key), holder && pack(holder)];
+    for (const [key, { entry }] of this.#slots) yield [encode(key), entry && pack(entry)];
+    for (const { added, count, name, removed } of this.#lanes.values()) {
+      for (const place of removed) yield [dueKey(name, place), undefined];
+      for (const record of added)
+        yield [dueKey(name, record), packChange([record.key, record.value])];
+      yield [encode(`n${name}`), count > 0 ? pack([count]) : undefined];
       // An iterator stops at this key, instead of skipping all deleted keys of the next lane.
-      writes.push([dueKey(lane, LAST_PLACE), count > 0 ? EMPTY_BYTES : undefined]);
+      yield [dueKey(name, LAST_PLACE), count > 0 ? EMPTY_BYTES : undefined];
     }
-    writes.push([POSITION_KEY, pack(position)]);
-    return writes;
+    yield [POSITION_KEY, pack(position)];
   }
 
   /** The higher offset wins, whichever commits last, because compaction decides the same way. */
   #apply(change: Change, offset: Offset): void {
     const [key, value] = change;
-    const old = this.#entries.get(key) ?? NO_ENTRY;
+    const slot = this.#slotOf(key);
+    const old = slot.entry ?? NO_ENTRY;
     if (old.offset > offset) return;
-    if (old.pending !== undefined) {
-      const { dueMs, lane, release } = old.pending;
-      if (release !== undefined) this.#steps.push(release);
-      this.#writes.push([dueKey(lane, { dueMs, offset: old.offset }), undefined]);
-      this.#count(lane, -1);
+    if (old.pending !== undefined) this.#end(old.pending, old.offset, slot.record);
+    slot.record = undefined;
+    let pending: Pending | undefined;
+    if (value !== null) {
+      const { body: content, head: timing } = unpack<Timing>(value);
+      slot.record = { key, timing, content, value, dueMs: timing.dueMs, offset, hasEnded: false };
+      pending = this.#begin(slot.record, isFirstOfKey(change) && !isKeptKey(key));
     }
-    if (value === null) {
-      this.#set(key, { offset, holds: old.holds });
-      return;
-    }
-    const { dueMs, lane, reservation } = unpack<Timing>(value).head;
-    const release = reservation && this.#reserve(lane, reservation);
-    const place = { dueMs, offset };
-    this.#writes.push([dueKey(lane, place), packChange(change)]);
-    this.#count(lane, 1);
-    this.#set(key, { offset, holds: old.holds, pending: { lane, dueMs, release } });
-    const earliest = this.added.get(lane);
-    if (earliest === undefined || compareDue(place, earliest) < 0) this.added.set(lane, place);
+    this.#set(key, slot, { offset, holds: old.holds, pending });
+  }
+
+  /** `isNewest`: a client has written the record, so no reservation of its id is newer. */
+  #begin(record: DraftRecord, isNewest: boolean): Pending {
+    const { dueMs, offset, timing } = record;
+    const lane = this.#touch(timing.lane);
+    lane.add(record, countOf(timing));
+    const earliest = this.#touched.get(lane);
+    if (earliest === undefined || compareDue(record, earliest) < 0)
+      this.#touched.set(lane, { dueMs, offset });
+    const { reservation, reservations } = timing;
+    const release = reservation && this.#reserve(lane.name, reservation, isNewest);
+    const releases = reservations?.map((each) => this.#reserve(lane.name, each, false));
+    return { lane: lane.name, dueMs, release, releases };
+  }
+
+  #end(pending: Pending, offset: Offset, record: DraftRecord | undefined): void {
+    const { dueMs, release, releases } = pending;
+    if (release !== undefined) this.#step(release);
+    for (const each of releases ?? []) this.#step(each);
+    const lane = this.#touch(pending.lane);
+    const count = releases?.length ?? 1;
+    if (record === undefined) lane.endStored({ dueMs, offset }, count);
+    else lane.endAdded(record, count);
   }
 
   /** Returns the step that undoes it. */
-  #reserve(lane: string, reservation: Reservation): HolderStep {
+  #reserve(lane: string, reservation: Reservation, isNewest: boolean): HolderStep {
     const { id, serial } = reservation;
     const key = holderKey(lane, id);
-    this.#steps.push({ key, serial, holder: holderOf(lane, reservation) });
+    const holder = holderOf(lane, reservation);
+    if (isNewest) {
+      this.#waiting.delete(key);
+      this.#holders.set(key, holder);
+    } else this.#step({ key, serial, holder });
     return { key, serial };
   }
 
+  #step(step: HolderStep): void {
+    const { key } = step;
+    if (this.#holders.has(key)) this.#holders.set(key, holderAfter(this.#holders.get(key), step));
+    else if (this.#waiting.has(key)) this.#waiting.get(key)?.push(step);
+    else this.#waiting.set(key, [step]);
+  }
+
   #hold(key: string, step: number): void {
-    const { holds, offset, pending } = this.#entries.get(key) ?? NO_ENTRY;
+    const slot = this.#slotOf(key);
+    const { holds, offset, pending } = slot.entry ?? NO_ENTRY;
     this.holds += step;
-    this.#set(key, { offset, holds: holds + step, pending });
+    this.#set(key, slot, { offset, holds: holds + step, pending });
   }
 
-  #set(key: string, entry: Entry): void {
-    this.#entries.set(key, entry);
-    this.#changed.add(key);
+  #slotOf(key: string): Slot {
+    return this.#slots.get(key) ?? { entry: undefined, record: undefined, isStored: false };
   }
 
-  #count(lane: string, step: number): void {
-    this.counts.set(lane, (this.counts.get(lane) ?? this.#storedCounts.get(lane) ?? 0) + step);
+  #set(key: string, slot: Slot, entry: Entry): void {
+    slot.entry = entry.pending !== undefined || entry.holds > 0 ? entry : undefined;
+    if (slot.entry !== undefined || slot.isStored) this.#slots.set(key, slot);
+    else this.#slots.delete(key);
+  }
+
+  #touch(name: string): LaneDraft {
+    let lane = this.#lanes.get(name);
+    if (lane === undefined) {
+      lane = this.#newLane(name);
+      this.#lanes.set(name, lane);
+    }
+    if (!this.#touched.has(lane)) this.#touched.set(lane, undefined);
+    return lane;
+  }
+
+  #newLane(name: string): LaneDraft {
+    return new LaneDraft(name, this.#storedCounts.get(name) ?? 0);
   }
 }

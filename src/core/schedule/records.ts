@@ -4,7 +4,7 @@
  * | Key | Value |
  * |---|---|
  * | `r<topic> <id>` | A pending record: its `Timing` and its content |
- * | `r <id>` | The `Reservation` of a delivered record, until it ends |
+ * | `r <id>` | The reservations of delivered records, until they end |
  * | `r =<time> r<topic> <id>` | The receipt of a delivered record with an id and a fixed time |
  * | `v<id>`, `v` | Always a tombstone, in the place of a duplicate or of a retry |
  * | `c<lane>` | The `Claim` that the lane is delivering, with the records of its batch |
@@ -12,10 +12,11 @@
  *
  * A value is the length of a JSON object, that object, and bytes.
  */
-import { EMPTY_BYTES, readInt32, text, utf8, writeInt32 } from "../base/bytes.ts";
+import { EMPTY_BYTES, readInt32, text, writeInt32 } from "../base/bytes.ts";
 import type { PartitionIndex, ProducerId, TopicId } from "../model/ids.ts";
 import { DELIVERY_HEADERS, isGeneratedId } from "../model/schedules.ts";
 import { BATCH_HEADER_BYTES, type BatchHeader, writeBatchHeader } from "../record/batch.ts";
+import { RecordCursor } from "../record/record-cursor.ts";
 import {
   BatchBuilder,
   decodeRecords,
@@ -64,8 +65,8 @@ export interface Timing {
   readonly moved?: true;
   readonly lane: string;
   readonly dueMs: number;
-  readonly cron?: string;
-  readonly timeZone?: string;
+  readonly cron?: string | undefined;
+  readonly timeZone?: string | undefined;
   /** When a recurring record was last claimed. No later run may be due at or before it. */
   readonly ranMs?: number | undefined;
   readonly owner?: Owner | undefined;
@@ -74,6 +75,8 @@ export interface Timing {
   /** The client gave an id and a fixed time, so the claim leaves a receipt. */
   readonly once?: true | undefined;
   readonly reservation?: Reservation | undefined;
+  /** In an expiry lane, in the place of `reservation`. From metadata.version 14. */
+  readonly reservations?: readonly Reservation[] | undefined;
 }
 
 export interface Claim {
@@ -117,6 +120,8 @@ export const recordKey = (topic: string, id: string): string => `r${topic} ${id}
 export const claimKey = (lane: string): string => `c${lane}`;
 export const bindingKey = (lane: string): string => `b${lane}`;
 export const isRecordKey = (key: string): boolean => key.startsWith("r");
+/** Of a record in an expiry lane. */
+export const isKeptKey = (key: string): boolean => key.startsWith("r ");
 export const idOfKey = (key: string): string => key.slice(key.indexOf(" ") + 1);
 
 /** The `m` of `{"moved"`, after the length. */
@@ -142,7 +147,9 @@ export function unpack<Head>(bytes: Uint8Array): Packed<Head> {
 
 /** Content is stored as one record of a batch. */
 export function encodeContent({ headers, key, value }: Content): Uint8Array {
-  const builder = new BatchBuilder(0, allocate(128 + (key?.length ?? 0) + (value?.length ?? 0)));
+  let sizeBytes = BATCH_HEADER_BYTES + 24 + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) sizeBytes += 8 + header.key.length + (header.value?.length ?? 0);
+  const builder = new BatchBuilder(0, allocate(sizeBytes));
   builder.appendFields(0, key, value, headers);
   return builder.section();
 }
@@ -151,6 +158,7 @@ const ONE_RECORD = {
   recordsCount: 1,
   attributes: 0,
   baseOffset: 0,
+  lastOffsetDelta: 0,
   baseTimestamp: 0,
 } as BatchHeader;
 
@@ -158,9 +166,16 @@ export function decodeContent(bytes: Uint8Array): Content {
   return decodeRecords(ONE_RECORD, bytes)[0] as StoredRecord;
 }
 
+/** Reads no more of the content than its key. */
+export function keyOfContent(bytes: Uint8Array): Uint8Array | null {
+  const cursor = new RecordCursor(ONE_RECORD, bytes);
+  cursor.next();
+  return cursor.hasKey ? bytes.subarray(cursor.keyStart, cursor.keyEnd) : null;
+}
+
 /** An upper bound on what a record with this content adds to its target's batch. */
 export function deliveredBytes(content: Uint8Array, id: string): number {
-  return content.length + 48 + (isGeneratedId(id) ? 0 : 24 + utf8(id).length);
+  return content.length + 48 + (isGeneratedId(id) ? 0 : 24 + encode(id).length);
 }
 
 export function appendDelivery(
@@ -170,7 +185,7 @@ export function appendDelivery(
   dueMs: number,
 ): void {
   const headers = [...content.headers, { key: DELIVERY_HEADERS.at, value: encode(String(dueMs)) }];
-  if (!isGeneratedId(id)) headers.push({ key: DELIVERY_HEADERS.id, value: utf8(id) });
+  if (!isGeneratedId(id)) headers.push({ key: DELIVERY_HEADERS.id, value: encode(id) });
   builder.appendFields(0, content.key, content.value, headers);
 }
 

@@ -1,6 +1,6 @@
 /** Reads the headers of a record that a client wrote to `__scheduled`. Throws INVALID_RECORD. */
 
-import { text, utf8 } from "../base/bytes.ts";
+import { text } from "../base/bytes.ts";
 import { isoTime } from "../base/iso-time.ts";
 import type { TopicConfig } from "../config/topic-config.ts";
 import {
@@ -19,6 +19,7 @@ import {
 } from "../model/schedules.ts";
 import { BATCH_HEADER_BYTES } from "../record/batch.ts";
 import type { RecordHeader } from "../record/records.ts";
+import { encode } from "./slab.ts";
 
 const HEADERS = { ...SCHEDULE_HEADERS, ...DEDUPLICATION_HEADERS };
 type Name = keyof typeof HEADERS;
@@ -87,7 +88,7 @@ export function readRequest(all: readonly RecordHeader[], nowMs: number): Schedu
   const partition = given.partition === undefined ? undefined : Number(given.partition);
   if (deduplication === undefined) return { topic, partition, id, when, headers };
   const own = headers.filter(({ key }) => key !== DEDUPLICATED_HEADER);
-  own.push({ key: DEDUPLICATED_HEADER, value: utf8(deduplication.id) });
+  own.push({ key: DEDUPLICATED_HEADER, value: encode(deduplication.id) });
   return { topic, partition, id, when, deduplication, headers: own };
 }
 

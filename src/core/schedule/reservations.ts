@@ -1,9 +1,11 @@
 /**
  * Deduplication ids. A pending record carries its `Reservation`, so one write stores both. Its claim
- * passes the reservation on to an empty record in the topic's *expiry lane*, which is due when the
- * reservation ends and is then deleted instead of delivered.
+ * passes the reservations on to empty records in the topic's *expiry lane*. Each is due when its
+ * reservations have ended, and is then deleted instead of delivered.
  */
 import { NONE } from "../model/ids.ts";
+import { SHARED_EXPIRY_METADATA_VERSION } from "../model/metadata-version.ts";
+import type { PendingRecord } from "./due-records.ts";
 import {
   type Change,
   idOfKey,
@@ -30,9 +32,15 @@ export interface HolderStep {
 /** `retry`: the holder is an earlier attempt of the same send. `conflict`: a duplicate with another fingerprint. */
 export type Verdict = "original" | "duplicate" | "conflict" | "retry";
 
+/** The reservations of a claim that end in the same second share a record. */
+const SHARED_MS = 1_000;
+
 export const holderKey = (lane: string, id: string): string =>
   `u${lane.slice(0, lane.indexOf(" "))} ${id}`;
 export const isExpiryLane = (lane: string): boolean => laneTarget(lane).partition < 0;
+
+/** What the record adds to the count of its lane. */
+export const countOf = ({ reservations }: Timing): number => reservations?.length ?? 1;
 
 export function holderOf(lane: string, { due, serial, token, untilMs }: Reservation): Holder {
   return { lane, untilMs, serial, token, due };
@@ -43,8 +51,14 @@ export function verdictOf(wanted: Reservation, holder: Holder | undefined, nowMs
   if (holder === undefined) return "original";
   if (holder.token !== undefined && holder.token === wanted.token) return "retry";
   if (holder.untilMs <= nowMs) return "original";
-  const [own, stored] = [wanted, holder].map(({ token }) => token?.match(/\n.*/s)?.[0]);
+  const own = fingerprintOf(wanted.token);
+  const stored = fingerprintOf(holder.token);
   return own !== undefined && stored !== undefined && own !== stored ? "conflict" : "duplicate";
+}
+
+function fingerprintOf(token = ""): string | undefined {
+  const at = token.indexOf("\n");
+  return at < 0 ? undefined : token.slice(at);
 }
 
 /**
@@ -61,26 +75,38 @@ export const isDuplicateKey = (key: string): boolean => isPlaceholderKey(key) &&
 export const isConflictKey = (key: string): boolean => key.startsWith("v ");
 
 /**
- * Returns the holders that the steps change. A record may outlast its reservation, as with a long
- * delay, and must then leave the id's next holder alone.
+ * The id's holder after the step. A record may outlast its reservation, as with a long delay, and
+ * must then leave the id's next holder alone.
  */
-export function changedHolders(
-  steps: readonly HolderStep[],
-  stored: ReadonlyMap<string, Holder>,
-): Map<string, Holder | undefined> {
-  const changed = new Map<string, Holder | undefined>();
-  for (const { holder, key, serial } of steps) {
-    const current = changed.has(key) ? changed.get(key) : stored.get(key);
-    if (current === undefined || current.serial <= serial) changed.set(key, holder);
-  }
-  return changed;
+export function holderAfter(
+  current: Holder | undefined,
+  { holder, serial }: HolderStep,
+): Holder | undefined {
+  return current === undefined || current.serial <= serial ? holder : current;
 }
 
-/** What a claim must append together with the tombstone of the record `key`. */
-export function keptAfterClaim(key: string, { lane, reservation }: Timing): Change[] {
-  if (reservation === undefined) return [];
-  const expiryLane = laneName({ ...laneTarget(lane), partition: NONE });
-  const kept: Timing = { lane: expiryLane, dueMs: reservation.untilMs, reservation };
-  // No client can name the empty topic, so none can cancel this record.
-  return [[recordKey("", idOfKey(key)), pack(kept)]];
+/** What a claim must append together with the tombstones of its records, which are of one lane. */
+export function keptAfterClaim(
+  records: readonly PendingRecord[],
+  metadataVersion: number,
+): Change[] {
+  const isShared = metadataVersion >= SHARED_EXPIRY_METADATA_VERSION;
+  const groups = new Map<number, { first: PendingRecord; reservations: Reservation[] }>();
+  for (const record of records) {
+    const { reservation } = record.timing;
+    if (reservation === undefined) continue;
+    const name = isShared ? Math.floor(reservation.untilMs / SHARED_MS) : groups.size;
+    const group = groups.get(name);
+    if (group === undefined) groups.set(name, { first: record, reservations: [reservation] });
+    else group.reservations.push(reservation);
+  }
+  return Array.from(groups.values(), ({ first: { key, timing }, reservations }) => {
+    const lane = laneName({ ...laneTarget(timing.lane), partition: NONE });
+    const dueMs = Math.max(...reservations.map(({ untilMs }) => untilMs));
+    const kept: Timing = isShared
+      ? { lane, dueMs, reservations }
+      : { lane, dueMs, reservation: reservations[0] };
+    // No client can name the empty topic, so none can cancel this record.
+    return [recordKey("", idOfKey(key)), pack(kept)];
+  });
 }

@@ -7,7 +7,7 @@ import type { PartitionIndex } from "../model/ids.ts";
 import type { PendingRecord } from "./due-records.ts";
 import {
   type Change,
-  decodeContent,
+  keyOfContent,
   type LaneTarget,
   laneName,
   type Owner,
@@ -48,7 +48,7 @@ export function partitionByKey(
   { content, timing }: PendingRecord,
   partitionsCount: number,
 ): PartitionIndex | undefined {
-  const key = timing.byKey && partitionsCount > 1 ? decodeContent(content).key : null;
+  const key = timing.byKey && partitionsCount > 1 ? keyOfContent(content) : null;
   return key === null ? undefined : partitionOfKey(key, partitionsCount);
 }
 

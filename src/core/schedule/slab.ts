@@ -5,6 +5,8 @@
  */
 const BLOCK_BYTES = 64 * 1024;
 const LARGEST_BYTES = BLOCK_BYTES / 8;
+/** Up to this length a plain loop beats the call into the encoder. */
+const SHORT_LENGTH = 24;
 const encoder = new TextEncoder();
 
 let block = new ArrayBuffer(0);
@@ -24,12 +26,22 @@ export function allocate(sizeBytes: number): Uint8Array {
 /** Returns the text as UTF-8, with room before and after it. */
 export function encode(text: string, beforeBytes = 0, afterBytes = 0): Uint8Array {
   const bytes = allocate(beforeBytes + text.length + afterBytes);
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code > 0x7f) return padded(encoder.encode(text), beforeBytes, afterBytes);
-    bytes[beforeBytes + at] = code;
+  const isAscii = writeAscii(text, bytes, beforeBytes);
+  return isAscii ? bytes : padded(encoder.encode(text), beforeBytes, afterBytes);
+}
+
+function writeAscii(text: string, bytes: Uint8Array, from: number): boolean {
+  const { length } = text;
+  if (length > SHORT_LENGTH) {
+    const { read, written } = encoder.encodeInto(text, from === 0 ? bytes : bytes.subarray(from));
+    return read === length && written === length;
   }
-  return bytes;
+  for (let at = 0; at < length; at++) {
+    const code = text.charCodeAt(at);
+    if (code > 0x7f) return false;
+    bytes[from + at] = code;
+  }
+  return true;
 }
 
 function padded(middle: Uint8Array, beforeBytes: number, afterBytes: number): Uint8Array {

@@ -42,6 +42,7 @@ import {
   targetRefusal,
   type When,
 } from "../../core/schedule/request.ts";
+import { holderKey } from "../../core/schedule/reservations.ts";
 import type { TimeBounds } from "../../core/schedule/steady-clock.ts";
 import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -62,6 +63,16 @@ export interface AdmissionOptions {
   readonly writeRefusal: ((topic: string) => ItemError | undefined) | undefined;
 }
 
+/** What the records of a batch share if they have the same target topic. */
+interface Target {
+  readonly image: TopicImage;
+  readonly config: TopicConfig;
+  readonly readOnly: OttlaError | undefined;
+  /** By partition, for those that have a record. */
+  readonly lanes: Map<number, string>;
+  mayDeduplicate: boolean;
+}
+
 /** Leaves room for the batch's header. */
 const STORED_BYTES = LIMITS.batchBytes - 1_024;
 const CLIENT_ID_CHARACTERS = 1_024;
@@ -73,6 +84,7 @@ export class Admission {
   readonly #idPrefix: string;
   /** Records with neither key nor partition stay together, so they keep their order. */
   readonly #spread: number;
+  readonly #targets = new Map<string, Target>();
   #hasPassedBarrier = false;
 
   constructor(ports: Ports, options: AdmissionOptions) {
@@ -95,9 +107,11 @@ export class Admission {
         try {
           const content = decodeContent(cursor.bytes.subarray(cursor.start, cursor.end));
           const request = readRequest(content.headers, this.#options.now.latestMs);
-          this.#checkRight(request.topic);
-          if (request.deduplication !== undefined) this.#checkDeduplication(request, batch);
-          const target = this.#known(request.topic) ?? (await this.#confirmed(request));
+          const target = this.#targets.get(request.topic) ?? (await this.#newTarget(request));
+          if (request.deduplication !== undefined && !target.mayDeduplicate) {
+            this.#checkDeduplication(request, batch);
+            target.mayDeduplicate = true;
+          }
           const each = this.#candidateOf(request, content, target, index);
           candidates.push(each);
           sizeBytes += each.key.length + each.content.length + (each.timing?.lane.length ?? 0);
@@ -131,6 +145,21 @@ export class Admission {
     const dueMs = this.#ports.calendar.next(cron, timeZone, afterMs);
     if (dueMs !== undefined) return dueMs;
     throw refusal(`the cron expression ${JSON.stringify(cron)} matches no future time`);
+  }
+
+  async #newTarget(request: ScheduleRequest): Promise<Target> {
+    const { topic } = request;
+    this.#checkRight(topic);
+    const image = this.#known(topic) ?? (await this.#confirmed(request));
+    const target = {
+      image,
+      config: this.#options.topicConfig(topic),
+      readOnly: readOnlyError(this.#options.image(), image.id),
+      lanes: new Map(),
+      mayDeduplicate: false,
+    };
+    this.#targets.set(topic, target);
+    return target;
   }
 
   #checkDeduplication({ topic }: ScheduleRequest, { header }: Batch): void {
@@ -190,10 +219,10 @@ export class Admission {
   #candidateOf(
     request: ScheduleRequest,
     { key, value }: Content,
-    target: TopicImage,
+    target: Target,
     index: number,
   ): Candidate {
-    const { caller, firstSerial, image, now, replica, topicConfig } = this.#options;
+    const { caller, firstSerial, image, now, replica } = this.#options;
     const { deduplication, headers, topic, when } = request;
     const id = request.id ?? `${this.#idPrefix}${index}`;
     const logKey = recordKey(topic, id);
@@ -201,9 +230,9 @@ export class Admission {
     if (isNamed) this.#checkHome("the id", id, partitionOfSchedule);
     if (when.type === "cancel")
       return { key: logKey, isNamed, timing: undefined, content: EMPTY_BYTES };
-    const readOnly = readOnlyError(image(), target.id);
+    const { config, lanes, readOnly } = target;
     if (readOnly !== undefined) throw refusal(readOnly.message);
-    const { length: count } = target.partitions;
+    const { length: count } = target.image.partitions;
     const partition =
       request.partition ?? (key === null ? this.#spread % count : partitionOfKey(key, count));
     if (partition >= count) {
@@ -211,13 +240,17 @@ export class Admission {
     }
     const content = encodeContent({ key, value, headers });
     const size = { hasKey: key !== null, sizeBytes: deliveredBytes(content, id) };
-    const refused = targetRefusal(topic, topicConfig(topic), size);
+    const refused = targetRefusal(topic, config, size);
     if (refused !== undefined) throw refused;
-    const lane = laneName({ topic, topicId: target.id, partition, home: replica.topicId });
-    const { refusalIfNew, ...times } = this.#dueOf(when, index);
-    const due = when.type === "now" ? ([partition, times.dueMs] as const) : undefined;
+    const lane =
+      lanes.get(partition) ??
+      laneName({ topic, topicId: target.image.id, partition, home: replica.topicId });
+    lanes.set(partition, lane);
+    const { cron, dueMs, refusalIfNew, timeZone } = this.#dueOf(when, index);
+    const due = when.type === "now" ? ([partition, dueMs] as const) : undefined;
     if (image().metadataVersion < JOBS_METADATA_VERSION) {
-      return { key: logKey, isNamed, timing: { lane, ...times }, content, due, refusalIfNew };
+      const timing = { lane, dueMs, cron, timeZone };
+      return { key: logKey, isNamed, timing, content, due, refusalIfNew };
     }
     // A record without a time stays in its lane, where no later record of its key can overtake it.
     const byKey =
@@ -231,8 +264,10 @@ export class Admission {
       due,
     };
     const once = isNamed && when.type === "at" ? when.isFixed : undefined;
-    const timing = { lane, owner: ownerOf(caller, request), byKey, once, reservation, ...times };
-    return { key: logKey, isNamed, timing, content, due, refusalIfNew };
+    const owner = ownerOf(caller, request);
+    const timing = { lane, owner, byKey, once, reservation, dueMs, cron, timeZone };
+    const name = reservation && holderKey(lane, reservation.id);
+    return { key: logKey, isNamed, timing, content, due, refusalIfNew, holderKey: name };
   }
 
   #dueOf(

@@ -3,6 +3,7 @@ import { NONE } from "../../core/model/ids.ts";
 import { compareDue, type DuePlace } from "../../core/model/schedules.ts";
 import { FIRST_PLACE, LAST_PLACE } from "../../core/schedule/index-draft.ts";
 import { type Change, laneTarget } from "../../core/schedule/records.ts";
+import { countOf } from "../../core/schedule/reservations.ts";
 import type { SetGauge } from "../../ports/meter.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -53,16 +54,17 @@ export class Expiry {
       hasMore = false;
       let endOffset = 0;
       for (const lane of [...expiringCounts.keys()]) {
-        const tombstones = await this.#ended(lane);
+        const { count, tombstones } = await this.#ended(lane);
         if (tombstones.length > 0) endOffset = scheduler.append(tombstones);
-        hasMore ||= tombstones.length === BATCH_COUNT;
+        hasMore ||= count >= BATCH_COUNT;
       }
       await scheduler.indexed(endOffset);
     }
     for (const lane of this.#from.keys()) if (!expiringCounts.has(lane)) this.#from.delete(lane);
   }
 
-  async #ended(lane: string): Promise<Change[]> {
+  /** `count` is that of the reservations or receipts. */
+  async #ended(lane: string): Promise<{ tombstones: Change[]; count: number }> {
     const { broker, index } = this.#scheduler;
     const topicId = await this.#scheduler.bind(lane);
     const isMissing = (): boolean => topicId !== undefined && !broker.image().topics.has(topicId);
@@ -71,15 +73,19 @@ export class Expiry {
     const untilMs = isDeleted ? LAST_PLACE.dueMs - 1 : broker.now().earliestMs;
     const from = this.#from.get(lane) ?? FIRST_PLACE;
     const tombstones: Change[] = [];
-    if (from.dueMs > untilMs) return tombstones;
+    let count = 0;
+    if (from.dueMs > untilMs) return { tombstones, count };
     this.#from.set(lane, LAST_PLACE);
-    await index.scan(lane, from, ({ dueMs, key, offset }) => {
-      const isTaken = dueMs <= untilMs && tombstones.length < BATCH_COUNT;
-      if (isTaken) tombstones.push([key, null]);
-      else this.#lower(lane, { dueMs, offset });
-      return isTaken;
+    await index.scan(lane, from, ({ dueMs, key, offset, timing }) => {
+      if (dueMs > untilMs || count >= BATCH_COUNT) {
+        this.#lower(lane, { dueMs, offset });
+        return false;
+      }
+      tombstones.push([key, null]);
+      count += countOf(timing);
+      return true;
     });
-    return tombstones;
+    return { tombstones, count };
   }
 
   #lower(lane: string, place: DuePlace): void {

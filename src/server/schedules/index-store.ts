@@ -46,15 +46,16 @@ export class IndexStore {
     });
   }
 
-  /** Not synced: what a power loss takes is read from the log again. */
-  write(writes: readonly IndexWrite[]): Promise<void> {
-    const operations = writes.map(([key, body]): WriteOperation => {
-      if (body === undefined) return { type: "delete", key };
-      const value = allocate(4 + body.length);
-      value.set(body, 4);
-      writeInt32(value, 0, this.#crc32c(body));
-      return { type: "put", key, value };
-    });
+  operationOf([key, body]: IndexWrite): WriteOperation {
+    if (body === undefined) return { type: "delete", key };
+    const value = allocate(4 + body.length);
+    value.set(body, 4);
+    writeInt32(value, 0, this.#crc32c(body));
+    return { type: "put", key, value };
+  }
+
+  /** Takes the results of `operationOf`. Not synced: what a power loss takes is read from the log again. */
+  write(operations: readonly WriteOperation[]): Promise<void> {
     return this.#call(() => this.#store.write(operations, { sync: false }));
   }
 

@@ -405,7 +405,7 @@ export class Lane {
 
   /** The batch is read again for each attempt, so a target that is down holds no memory. */
   async #resend(): Promise<void> {
-    const claim = await this.#host.index.get<Claim>(claimKey(this.name));
+    const claim = await this.#host.index.claim(this.name);
     if (claim === undefined)
       throw new OttlaError("CORRUPT_MESSAGE", "the index lacks the lane's claim");
     await this.#send({ head: this.#state.resend(claim.head), body: claim.body });
@@ -453,7 +453,7 @@ export class Lane {
     this.#topicId = await host.bind(this.name);
     if (this.#view().target !== "missing" || this.#topicId === undefined) return undefined;
     const key = claimKey(this.name);
-    const unsent = this.#state.claim === "unsent" ? await host.index.get<Claim>(key) : undefined;
+    const unsent = this.#state.claim === "unsent" ? await host.index.claim(this.name) : undefined;
     const endOffset = await this.#take(LAST_PLACE.dueMs - 1, (records) => {
       const keys = [
         ...records.map((record) => record.key),

@@ -1,6 +1,8 @@
 /**
  * The index of one replica of `__scheduled`. It is derived from the committed log, so it can be
  * deleted at any time. Followers keep one too, so that a new leader can deliver at once.
+ *
+ * Its newest changes are in a draft in memory, which every read combines with the database.
  */
 
 import { text, utf8 } from "../../core/base/bytes.ts";
@@ -22,26 +24,28 @@ import {
   IndexDraft,
   LAST_PLACE,
   type LoggedChange,
-  needsEntry,
   POSITION_KEY,
   type Position,
   placeOfKey,
   stagedKey,
   unpackChange,
 } from "../../core/schedule/index-draft.ts";
-import { type Packed, type Timing, unpack } from "../../core/schedule/records.ts";
+import type { Visit } from "../../core/schedule/lane-draft.ts";
+import {
+  type Claim,
+  claimKey,
+  isKeptKey,
+  type Packed,
+  type Timing,
+  unpack,
+} from "../../core/schedule/records.ts";
 import { type Holder, isExpiryLane } from "../../core/schedule/reservations.ts";
 import { openBatch } from "../../ports/codecs.ts";
+import type { WriteOperation } from "../../ports/key-value-store.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Condition } from "../concurrency/condition.ts";
 import type { PartitionLog } from "../storage/log-api.ts";
 import { IndexStore } from "./index-store.ts";
-
-export interface IndexedRecord extends DuePlace {
-  readonly key: string;
-  readonly timing: Timing;
-  readonly content: Uint8Array;
-}
 
 export interface IndexOptions {
   readonly path: string;
@@ -53,9 +57,20 @@ export interface IndexOptions {
 const START: Position = { offset: 0, epoch: NONE, holds: 0 };
 const PAGE_BYTES = 256 * 1024;
 const WRITE_BUFFER_BYTES = 8 * 1024 * 1024;
+/** A larger write would block the event loop for longer. */
+const DRAFT_KEYS_COUNT = 16_384;
+/** A draft of this size is written once it has few records, because most are about to be claimed. */
+const SETTLED_KEYS_COUNT = 4_096;
+const SETTLED_RECORDS_SHARE = 1 / 16;
+/** Of the log. The draft's records keep their batches in memory. */
+const DRAFT_BYTES = 16 * 1024 * 1024;
+/** A restart rebuilds the index if the log cleaner has passed the database's position. */
+const DRAFT_MS = 10_000;
+/** An idle index frees its draft sooner. */
+const DRAFT_IDLE_MS = 1_000;
 
 export class ScheduleIndex {
-  /** Called after a write, with the earliest new place of each lane. */
+  /** Called when records have entered the index, with the earliest new place of each lane. */
   onAdded: (added: ReadonlyMap<string, DuePlace>) => void = () => undefined;
   /** The same for each expiry lane, which `onAdded` and `counts` leave out. */
   onExpiring: (lane: string, place: DuePlace) => void = () => undefined;
@@ -68,6 +83,10 @@ export class ScheduleIndex {
   readonly #resetsCount: number;
   #store: IndexStore | undefined;
   #position = START;
+  #draft = this.#newDraft();
+  #draftBytes = 0;
+  /** When the draft got its first and its last records. Undefined while it is empty. */
+  #draftTimes: { readonly firstMs: number; readonly lastMs: number } | undefined;
   #committedOffset: Offset = 0;
   /** It continues from a stored position. */
   #isResumed = false;
@@ -110,7 +129,7 @@ export class ScheduleIndex {
     return this.#expiringCounts;
   }
 
-  /** Reads the log up to `highWatermark`, in the background. */
+  /** Reads the log up to `highWatermark`, and writes the draft if it is due, in the background. */
   follow(highWatermark: Offset): void {
     this.#committedOffset = Math.max(this.#committedOffset, highWatermark);
     if (!this.#isOpen || this.#isReading || this.#closed) return;
@@ -126,9 +145,16 @@ export class ScheduleIndex {
     }, timeoutMs);
   }
 
-  async get<Head>(key: string): Promise<Packed<Head> | undefined> {
-    const value = await this.#opened.get(key);
-    return value && unpack<Head>(value);
+  async claim(lane: string): Promise<Packed<Claim> | undefined> {
+    const key = claimKey(lane);
+    const { copies } = this.#draft;
+    const value = copies.has(key) ? copies.get(key) : await this.#opened.get(key);
+    return value && unpack<Claim>(value);
+  }
+
+  /** The id's entry, or a lane's binding. */
+  async head<Head>(key: string): Promise<Head | undefined> {
+    return (await this.heads<Head>([key])).get(key);
   }
 
   /** The entries that the ids have, by key. */
@@ -136,12 +162,20 @@ export class ScheduleIndex {
     return this.heads<Entry>(keys);
   }
 
-  /** Like `get`, in one read for all keys. */
+  /** Like `head`, in one read for all keys. */
   async heads<Head>(keys: readonly string[]): Promise<Map<string, Head>> {
     const heads = new Map<string, Head>();
-    if (keys.length === 0) return heads;
-    for (const [at, value] of (await this.#opened.getMany(keys)).entries()) {
-      if (value !== undefined) heads.set(keys[at] as string, unpack<Head>(value).head);
+    const stored: string[] = [];
+    for (const key of keys) {
+      if (!this.#draft.has(key)) stored.push(key);
+      else {
+        const head = this.#draft.head(key);
+        if (head !== undefined) heads.set(key, head as Head);
+      }
+    }
+    if (stored.length === 0) return heads;
+    for (const [at, value] of (await this.#opened.getMany(stored)).entries()) {
+      if (value !== undefined) heads.set(stored[at] as string, unpack<Head>(value).head);
     }
     return heads;
   }
@@ -150,8 +184,10 @@ export class ScheduleIndex {
   async timing(key: string): Promise<Timing | undefined> {
     // A transaction's marker may replace the record between the two reads.
     for (let missed: Offset = NONE; ;) {
-      const { offset = NONE, pending } = (await this.get<Entry>(key))?.head ?? {};
+      const { offset = NONE, pending } = (await this.head<Entry>(key)) ?? {};
       if (pending === undefined || offset === missed) return undefined;
+      const drafted = this.#draft.timing(key);
+      if (drafted !== undefined) return drafted;
       const value = await this.#opened.get(dueKey(pending.lane, { dueMs: pending.dueMs, offset }));
       if (value !== undefined) return unpack<Timing>(unpackChange(value)[1] as Uint8Array).head;
       missed = offset;
@@ -159,23 +195,33 @@ export class ScheduleIndex {
   }
 
   /** Visits a lane's records in the order of delivery, until `visit` returns false. */
-  scan(lane: string, from: DuePlace, visit: (record: IndexedRecord) => boolean): Promise<void> {
-    const range = { gte: dueKey(lane, from), lt: dueKey(lane, LAST_PLACE) };
-    return this.#opened.scan(range, (entry) => {
-      const [key, value] = unpackChange(entry.value);
-      const { body, head } = unpack<Timing>(value as Uint8Array);
-      return visit({ key, timing: head, content: body, ...placeOfKey(entry.key) });
-    });
+  async scan(lane: string, from: DuePlace, visit: Visit): Promise<void> {
+    const scan = this.#draft.scan(lane, from, visit);
+    if (scan.needsStored) {
+      const range = { gte: dueKey(lane, from), lt: dueKey(lane, LAST_PLACE) };
+      await this.#opened.scan(range, (entry) => {
+        const place = placeOfKey(entry.key);
+        return scan.onStored(place, () => {
+          const [key, value] = unpackChange(entry.value);
+          const { body, head } = unpack<Timing>(value as Uint8Array);
+          return { key, timing: head, content: body, dueMs: place.dueMs, offset: place.offset };
+        });
+      });
+    }
+    scan.end();
   }
 
   /** The lanes that have a claim in the log. */
   async claimedLanes(): Promise<string[]> {
-    const lanes: string[] = [];
+    const drafted = new Map(this.#draft.copies);
+    const keys = new Set(drafted.keys());
     await this.#opened.scan({ gte: utf8("c"), lt: utf8("d") }, ({ key }) => {
-      lanes.push(text(key).slice(1));
+      keys.add(text(key));
       return true;
     });
-    return lanes;
+    return [...keys]
+      .filter((key) => key.startsWith("c") && (!drafted.has(key) || drafted.get(key)))
+      .map((key) => key.slice(1));
   }
 
   /** Never rejects. A damaged index is deleted. */
@@ -201,6 +247,7 @@ export class ScheduleIndex {
     const position = stored && unpack<Position>(stored).head;
     if (position !== undefined && !hasLostWrites && this.#continues(position)) {
       this.#position = position;
+      this.#draft = this.#newDraft();
       this.#isResumed = true;
       await this.#opened.scan({ gte: utf8("n"), lt: utf8("o") }, ({ key, value }) => {
         const lane = text(key).slice(1);
@@ -243,6 +290,7 @@ export class ScheduleIndex {
   async #read(): Promise<void> {
     const { codecs, turns } = this.#ports;
     const { log } = this.#options;
+    if (this.#isDraftDue) await this.#write();
     while (!this.#closed && this.#position.offset < this.#committedOffset) {
       const from = Math.max(this.#position.offset, log.logStartOffset);
       const batches = await log.read(from, { maxBytes: PAGE_BYTES, upTo: this.#committedOffset });
@@ -255,7 +303,7 @@ export class ScheduleIndex {
         const { header } = batch;
         const marker = readMarker(batch);
         if (marker !== undefined) {
-          if (last !== undefined) await this.#write(changes, undefined, last);
+          if (last !== undefined) await this.#add(changes, undefined, last);
           changes = [];
           await this.#endTransaction(marker);
         } else if (!isControl(header) && header.recordsCount > 0) {
@@ -269,8 +317,14 @@ export class ScheduleIndex {
           }
         }
         last = batch;
+        this.#draftBytes += batch.bytes.length;
+        // One tombstone of an expiry lane can end many reservations, so a page of them is too much.
+        const [key = "", value] = changes.at(-1)?.change ?? [];
+        if (value !== null || !isKeptKey(key)) continue;
+        await this.#add(changes, undefined, last);
+        changes = [];
       }
-      await this.#write(changes, undefined, last);
+      await this.#add(changes, undefined, last);
       if (turns.isSpent) await turns.next("large");
     }
     this.#isReading = false;
@@ -279,6 +333,8 @@ export class ScheduleIndex {
   /** A large transaction takes several writes. After a crash, its marker is read again for the rest. */
   async #endTransaction({ committed, producerId }: Marker): Promise<void> {
     for (let from = 0, isFull = true; isFull;) {
+      // Staged records are read only from the database.
+      await this.#write();
       const staged: LoggedChange[] = [];
       let bytes = 0;
       const range = {
@@ -293,46 +349,73 @@ export class ScheduleIndex {
         return bytes < PAGE_BYTES;
       });
       isFull = bytes >= PAGE_BYTES;
-      if (staged.length > 0) await this.#write(staged, committed, undefined);
+      if (staged.length > 0) await this.#add(staged, committed, undefined);
     }
   }
 
   /** With `committed`, the changes are staged ones. The position moves past `last`. */
-  async #write(
+  async #add(
     changes: readonly LoggedChange[],
     committed: boolean | undefined,
     last: Batch | undefined,
   ): Promise<void> {
-    const keys = new Set(
-      changes.filter(({ change }) => needsEntry(change)).map(({ change }) => change[0]),
-    );
-    const entries = await this.entries([...keys]);
-    const counts = { get: (lane: string) => this.#countsOf(lane).get(lane) };
-    const draft = new IndexDraft(entries, counts, this.#position.holds);
+    const draft = this.#draft;
+    draft.load(await this.entries(draft.missingEntries(changes)));
     for (const change of changes) {
       if (committed === undefined) draft.add(change);
       else draft.endStaged(change, committed);
     }
-    const position = {
+    const lanes = draft.settle(await this.heads<Holder>(draft.missingHolders()));
+    this.#position = {
       offset: last === undefined ? this.#position.offset : lastOffset(last.header) + 1,
       epoch: last?.header.leaderEpoch ?? this.#position.epoch,
       holds: draft.holds,
     };
-    const holders = await this.heads<Holder>(draft.holderKeys);
-    await this.#opened.write(draft.writes(position, holders));
-    this.#position = position;
-    for (const [lane, count] of draft.counts) {
-      if (count > 0) this.#countsOf(lane).set(lane, count);
-      else this.#countsOf(lane).delete(lane);
-    }
+    const lastMs = this.#ports.clock.monotonicMs();
+    this.#draftTimes = { firstMs: this.#draftTimes?.firstMs ?? lastMs, lastMs };
     if (this.#closed) return;
-    for (const [lane, place] of draft.added) {
-      if (!isExpiryLane(lane)) continue;
-      draft.added.delete(lane);
-      this.onExpiring(lane, place);
+    const places = new Map<string, DuePlace>();
+    for (const [lane, { added, count }] of lanes) {
+      const counts = this.#countsOf(lane);
+      if (count > 0) counts.set(lane, count);
+      else counts.delete(lane);
+      if (added === undefined) continue;
+      if (counts === this.#counts) places.set(lane, added);
+      else this.onExpiring(lane, added);
     }
-    this.onAdded(draft.added);
+    this.onAdded(places);
     this.#progress.onChange();
+    if (this.#isDraftDue) await this.#write();
+  }
+
+  get #isDraftDue(): boolean {
+    const { recordKeysCount, size } = this.#draft;
+    if (size >= DRAFT_KEYS_COUNT || this.#draftBytes >= DRAFT_BYTES) return true;
+    if (size >= SETTLED_KEYS_COUNT && recordKeysCount <= size * SETTLED_RECORDS_SHARE) return true;
+    if (this.#draftTimes === undefined) return false;
+    const { firstMs, lastMs } = this.#draftTimes;
+    return this.#ports.clock.monotonicMs() >= Math.min(firstMs + DRAFT_MS, lastMs + DRAFT_IDLE_MS);
+  }
+
+  /** Readers use the draft until the database has it. Nothing is added meanwhile. */
+  async #write(): Promise<void> {
+    if (this.#draftTimes === undefined) return;
+    const { turns } = this.#ports;
+    const store = this.#opened;
+    const operations: WriteOperation[] = [];
+    for (const write of this.#draft.writes(this.#position)) {
+      operations.push(store.operationOf(write));
+      if (turns.isSpent) await turns.next("large");
+    }
+    await store.write(operations);
+    this.#draft = this.#newDraft();
+    this.#draftBytes = 0;
+    this.#draftTimes = undefined;
+  }
+
+  #newDraft(): IndexDraft {
+    const counts = { get: (lane: string) => this.#countsOf(lane).get(lane) };
+    return new IndexDraft(counts, this.#position.holds);
   }
 
   #countsOf(lane: string): Map<string, number> {

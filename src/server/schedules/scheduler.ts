@@ -131,7 +131,7 @@ export class Scheduler implements LaneHost, LeaderListener {
     const own = laneTarget(lane);
     if (own.home === home && this.broker.image().topics.has(own.topicId)) return own.topicId;
     const key = bindingKey(lane);
-    const stored = (await this.index.get<Binding>(key))?.head;
+    const stored = await this.index.head<Binding>(key);
     const { isNew, topicId } = boundTopic(this.broker.image(), home, lane, stored);
     if (isNew) await this.indexed(this.append([[key, pack({ home, topicId })]]));
     return topicId;
@@ -193,7 +193,7 @@ export class Scheduler implements LaneHost, LeaderListener {
     try {
       const { logEndOffset } = leader.log;
       await this.#current(logEndOffset);
-      const entry = (await this.index.get<Entry>(key))?.head;
+      const entry = await this.index.head<Entry>(key);
       if (revision !== undefined) {
         const isReplaced = await this.#isReplaced(entry, revision);
         if (isReplaced || !writes.areOthersSeen(key, logEndOffset)) {

@@ -95,8 +95,9 @@ export class StoredState {
     const offset = Math.max(recent.floor, this.#options.leader.log.logEndOffset - LAG_COUNT);
     return await this.#read(offset, deadlineMs, async (index) => {
       recent.forget(index.offset);
-      const holders = await index.heads<Holder>([...wanted.keys()]);
-      for (const key of wanted.keys()) {
+      const keys = [...wanted.keys()];
+      const holders = await index.heads<Holder>(keys.filter((key) => !recent.get(key)));
+      for (const key of keys) {
         const holder = recent.get(key);
         if (holder !== undefined) holders.set(key, holder);
       }
@@ -121,10 +122,12 @@ export class StoredState {
       (lane) => !image.topics.has(laneTarget(lane).topicId) || laneTarget(lane).home !== home,
     );
     const bindings = await index.heads<Binding>(moved.map(bindingKey));
+    const topicIdOf = memoized((lane) => laneTarget(lane).topicId);
+    const boundIdOf = memoized(
+      (lane) => boundTopic(image, home, lane, bindings.get(bindingKey(lane))).topicId,
+    );
     for (const [key, { lane }] of found) {
-      const { topicId } = laneTarget(wanted.get(key) as string);
-      const bound = boundTopic(image, home, lane, bindings.get(bindingKey(lane)));
-      if (bound.topicId !== topicId) found.delete(key);
+      if (boundIdOf(lane) !== topicIdOf(wanted.get(key) as string)) found.delete(key);
     }
     return found;
   }
@@ -155,4 +158,13 @@ export class StoredState {
       await timers.sleep(LOOK_MS);
     }
   }
+}
+
+/** A batch has many records and few lanes. */
+function memoized<Result>(ofLane: (lane: string) => Result): (lane: string) => Result {
+  const results = new Map<string, Result>();
+  return (lane) => {
+    if (!results.has(lane)) results.set(lane, ofLane(lane));
+    return results.get(lane) as Result;
+  };
 }

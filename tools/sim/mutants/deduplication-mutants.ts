@@ -85,7 +85,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: "recreated-topic-inherits-ids",
     file: "src/server/schedules/stored-state.ts",
-    find: "bound.topicId !== topicId",
+    find: "boundIdOf(lane) !== topicIdOf(wanted.get(key) as string)",
     replace: "false",
     scenario: "deduplication-restored",
     seeds: "cluster",

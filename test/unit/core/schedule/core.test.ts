@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { cronerCalendar } from "../../../../src/adapters/cron/croner-calendar.ts";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
-import { type Entry, IndexDraft } from "../../../../src/core/schedule/index-draft.ts";
+import { IndexDraft } from "../../../../src/core/schedule/index-draft.ts";
 import { RecentWrites } from "../../../../src/core/schedule/recent-writes.ts";
 import { type Change, pack } from "../../../../src/core/schedule/records.ts";
 import { readRequest } from "../../../../src/core/schedule/request.ts";
@@ -92,15 +92,14 @@ describe("a transaction and a later plain write of one id", () => {
     [put(2), { lane: "lane", dueMs: 2 }, 1],
     [["rt id", null] as Change, undefined, 0],
   ])("the later offset wins although the transaction commits last", (later, pending, count) => {
-    const entries = new Map<string, Entry>();
-    const draft = new IndexDraft(entries, new Map(), 0);
+    const draft = new IndexDraft(new Map(), 0);
     const staged = { change: put(1), offset: 10, producerId: 7 };
     draft.add(staged);
     draft.add({ change: later, offset: 11, producerId: -1 });
     expect(draft.holds).toBe(1);
     draft.endStaged(staged, true);
-    expect(entries.get("rt id")).toEqual({ offset: 11, holds: 0, pending });
-    expect([draft.counts.get("lane") ?? 0, draft.holds]).toEqual([count, 0]);
+    expect(draft.head("rt id")).toEqual(pending && { offset: 11, holds: 0, pending });
+    expect([draft.settle(new Map()).get("lane")?.count ?? 0, draft.holds]).toEqual([count, 0]);
   });
 });
 

@@ -10,6 +10,11 @@ test("arrays start zeroed and never overlap, also across blocks", () => {
   expect(arrays.every((bytes, index) => bytes.every((byte) => byte === index))).toBe(true);
 });
 
-test.each(["", "plain", "nästa 🕘"])("%j is encoded between its margins", (text) => {
-  expect([...encode(text, 1, 2)]).toEqual([0, ...Buffer.from(text), 0, 0]);
-});
+const LONG = "x".repeat(40);
+
+test.each(["", "plain", "nästa 🕘", LONG, `${LONG}ä`, `ä${LONG}`, `${LONG}🕘`, `${LONG}\ud800`])(
+  "%j is encoded between its margins",
+  (text) => {
+    expect([...encode(text, 1, 2)]).toEqual([0, ...Buffer.from(text), 0, 0]);
+  },
+);

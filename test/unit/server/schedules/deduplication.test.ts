@@ -1,11 +1,12 @@
 /** Deduplication by headers, as a Kafka client asks for it. */
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { utf8 } from "../../../../src/core/base/bytes.ts";
+import { text, utf8 } from "../../../../src/core/base/bytes.ts";
 import { partitionOfDeduplication } from "../../../../src/core/model/deduplication.ts";
 import { partitionOfSchedule } from "../../../../src/core/model/schedules.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
 import { Admission } from "../../../../src/server/schedules/admission.ts";
+import { IndexStore } from "../../../../src/server/schedules/index-store.ts";
 import { ScheduleIndex } from "../../../../src/server/schedules/schedule-index.ts";
 import { aclOf, GuardedBroker } from "../access/guard/guard-fixture.ts";
 
@@ -107,6 +108,22 @@ test("a batch behind a stuck lookup times out, and is not stored afterwards", as
   expect(await outcome({ ...request("g"), timeoutMs: 100 })).toMatch(/^REQUEST_TIMED_OUT/);
   expect((await broker.settle(stuck)).error).toBeUndefined();
   expect(await outcome(request("g"))).toBe("stored");
+});
+
+test("a send without a delay reads the index's database once, and its value is never written there", async () => {
+  await broker.sleep(10_000);
+  const calls = (["getMany", "get", "scan"] as const).map((name) =>
+    vi.spyOn(IndexStore.prototype, name),
+  );
+  const writes = vi.spyOn(IndexStore.prototype, "write");
+  onTestFinished(() => {
+    for (const spy of [...calls, writes]) spy.mockRestore();
+  });
+  for (const id of ["j", "k", "l"]) expect(await outcome(request(id))).toBe("stored");
+  expect([...calls, writes].map(({ mock }) => mock.calls.length)).toEqual([3, 0, 0, 0]);
+  await broker.sleep(3_000);
+  const keys = writes.mock.calls.flatMap(([all]) => all.map(({ key }) => text(key)));
+  expect(keys.filter((key) => /^[ru]mine /.test(key))).toEqual(["umine j", "umine k", "umine l"]);
 });
 
 test("only a delayed record moves with its key when partitions are added", async () => {

@@ -435,9 +435,9 @@ const damagedIndex = scheduleScenario(
   "a record rots in the scheduler's index, and its successor's index does not open; both are rebuilt",
   async (script, stage) => {
     await stage.schedule("delivered", 0);
-    await stage.schedule("rotten", 3_000);
+    await stage.schedule("rotten", 5_000);
     await stage.schedule("for the successor", 30_000);
-    await script.wait(2_000);
+    await script.wait(3_500);
     const { state } = indexOf(script, SCHEDULER);
     const [first] = state.snapshot({ gte: utf8("d"), lt: utf8("e") });
     // The last byte of the record's value, which precedes the number of headers.
@@ -463,9 +463,10 @@ const indexWithHole = scheduleScenario(
     for (let round = 0, hasHole = false; !hasHole; round++) {
       script.expect("a power loss leaves a hole", round < 4);
       for (let count = 0; count < 8; count++) {
-        const record = stage.record(`${round} ${count}`, 10_000, "must arrive");
+        const record = stage.record(`${round} ${count}`, 20_000, "must arrive");
         await stage.done(stage.producer.send({ ...record, key: "x".repeat(30_000) }));
-        await script.wait(300);
+        // An idle index writes its draft.
+        await script.wait(1_600);
       }
       script.losePower(SUCCESSOR);
       hasHole = indexOf(script, SUCCESSOR).state.hasLostWrites;

@@ -59,11 +59,11 @@ const PAGE_BYTES = 256 * 1024;
 const WRITE_BUFFER_BYTES = 8 * 1024 * 1024;
 /** A larger write would block the event loop for longer. */
 const DRAFT_KEYS_COUNT = 16_384;
-/** A draft of this size is written once it has few records, because most are about to be claimed. */
-const SETTLED_KEYS_COUNT = 4_096;
-const SETTLED_RECORDS_SHARE = 1 / 16;
 /** Of the log. The draft's records keep their batches in memory. */
 const DRAFT_BYTES = 16 * 1024 * 1024;
+/** A draft that is this full is written once it has few records, because most are about to be claimed. */
+const EARLY_FULLNESS = 1 / 4;
+const EARLY_RECORDS_SHARE = 1 / 16;
 /** A restart rebuilds the index if the log cleaner has passed the database's position. */
 const DRAFT_MS = 10_000;
 /** An idle index frees its draft sooner. */
@@ -390,8 +390,9 @@ export class ScheduleIndex {
 
   get #isDraftDue(): boolean {
     const { recordKeysCount, size } = this.#draft;
-    if (size >= DRAFT_KEYS_COUNT || this.#draftBytes >= DRAFT_BYTES) return true;
-    if (size >= SETTLED_KEYS_COUNT && recordKeysCount <= size * SETTLED_RECORDS_SHARE) return true;
+    const fullness = Math.max(size / DRAFT_KEYS_COUNT, this.#draftBytes / DRAFT_BYTES);
+    if (fullness >= (recordKeysCount <= size * EARLY_RECORDS_SHARE ? EARLY_FULLNESS : 1))
+      return true;
     if (this.#draftTimes === undefined) return false;
     const { firstMs, lastMs } = this.#draftTimes;
     return this.#ports.clock.monotonicMs() >= Math.min(firstMs + DRAFT_MS, lastMs + DRAFT_IDLE_MS);

@@ -14,7 +14,8 @@ const CALLERS = [
 ];
 
 /** A row of `METHODS` or `UNARY_METHODS`, with its call's name and its two messages. */
-const CALL = /^ +(\w+): \{ .*request: [\w.]+\.(\w+), response: [\w.]+\.(\w+) \},$/gm;
+const CALL =
+  /^ +(\w+): \{ .*request: (?:CODECS\.|\{ encode: encode)(\w+).*response: (?:CODECS\.|.+\(read)(\w+).* \},$/gm;
 /** A row of a table of the broker's handlers. */
 const HANDLER = /^ {2}([A-Z][a-z]\w+): \w+,$/gm;
 /** A row of `CODECS`. */
@@ -60,15 +61,13 @@ export function usedCalls() {
       if (requests.has(name)) return row;
       return responses.has(name) ? row.replace(/, decode: .+/, " },") : "";
     }),
-    // The SDK's decoders read only responses. Enums stay, because brokers read them as they load.
+    // Only the broker's encoders come from here. Enums stay, because brokers read them as they load.
     "ottla.js": types
       .replace(TYPE, (source, _, name) =>
         isSent(name) || source.includes("valuesById") ? source : "",
       )
       .replace(FUNCTION, (source, _, name, kind) =>
-        (kind === "encode" && isSent(name)) || (kind === "decode" && responses.has(name))
-          ? source
-          : "",
+        kind === "encode" && responses.has(name) ? source : "",
       ),
   };
 

@@ -3,7 +3,7 @@
  * `generateCodecs` for the broker. The declarations from pbjs make every field optional, and these
  * say exactly which fields a decoded message has.
  */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import {
@@ -28,6 +28,16 @@ export interface Calls extends UnaryCalls, StreamCalls {}
 export declare const METHODS: {
   readonly [Name in keyof Calls]: Method<Calls[Name]["request"], Calls[Name]["response"]>;
 };`;
+/** `$Writer` and the other aliases are the names that the encoders from pbjs use. */
+const API_HELPERS = `import $protobuf from "protobufjs/minimal.js";
+${DECODER_HELPERS}
+const { Reader, Writer: $Writer, util: $util } = $protobuf;
+const $Object = Object, $Error = Error, $undefined = undefined;
+function decode(read, encoded) {
+  return read(Reader.create(encoded), encoded.length, 0, undefined);
+}`;
+/** The name of a message in the output of pbjs, and the parameters and body of its encoder. */
+const ENCODER = /^( +)(\w+)\.encode = function ([\s\S]*?^\1\});$/gm;
 const CODEC_TYPES = `export interface Codec<Sent, Decoded> {
   encode(message: Sent, writer?: Writer): Writer;
   decode(reader: Reader): Decoded;
@@ -42,7 +52,8 @@ export declare const UNARY_METHODS: {
 
 /**
  * Writes a type for each message of the public API, and a table of methods with their paths and codecs.
- * The declarations import nothing, so they are safe to publish.
+ * The declarations import nothing, so they are safe to publish. The code has only the encoders of requests
+ * and the decoders of responses, because every application would have to load the classes from pbjs.
  *
  * A type is named after its message, with the suffix `Message` unless the name ends in `Request` or
  * `Response`. That keeps `Error` and `TopicPartition` apart from the global and the SDK's own types.
@@ -56,15 +67,23 @@ export function generateApi(schemaPath, target) {
   );
   const received = new Set();
   for (const method of methods) collect(method.resolvedResponseType, received);
+  const sent = new Set();
+  for (const method of methods) collect(method.resolvedRequestType, sent);
+  const enums = [nested, ...messages.map((type) => type.nestedArray)]
+    .flat()
+    .filter((each) => each instanceof protobuf.Enum);
   const streams = methods.filter((method) => method.requestStream);
   const unary = methods.filter((method) => !method.requestStream);
 
   const code = [
     HEADER,
-    'import { ottla } from "./ottla.js";',
+    API_HELPERS,
+    ...encodersOf(sent, readFileSync(join(target, "ottla.js"), "utf8")),
+    ...[...received].map((type) => readerOf(type, "null")),
     "export const METHODS = {",
     ...methods.map(methodEntry),
     "};",
+    `export const ENUMS = ${enumsTable(enums)};`,
   ];
   const declarations = [
     HEADER,
@@ -72,6 +91,7 @@ export function generateApi(schemaPath, target) {
     callsType("UnaryCalls", unary),
     callsType("StreamCalls", streams),
     METHOD_TYPES,
+    `export declare const ENUMS: ${enumsTable(enums)};`,
   ];
   writeFileSync(join(target, "ottla.api.js"), `${code.join("\n")}\n`);
   writeFileSync(join(target, "ottla.api.d.ts"), `${declarations.join("\n")}\n`);
@@ -104,7 +124,7 @@ export function generateCodecs({ name, packageName }, schemaPath, target) {
     HEADER,
     `import { ottla } from "./${name}.js";`,
     DECODER_HELPERS,
-    ...messages.map(readerOf),
+    ...messages.map((type) => readerOf(type, "undefined")),
     "export const CODECS = {",
     ...messages.map(
       (type) =>
@@ -136,6 +156,27 @@ export function generateCodecs({ name, packageName }, schemaPath, target) {
   ];
   writeFileSync(join(target, `${name}.codecs.js`), `${code.join("\n")}\n`);
   writeFileSync(join(target, `${name}.codecs.d.ts`), `${declarations.join("\n")}\n`);
+}
+
+/** Cuts the encoders of these messages out of the output of pbjs, as plain functions. */
+function encodersOf(types, classes) {
+  const encoders = new Map([...classes.matchAll(ENCODER)].map(([, , name, code]) => [name, code]));
+  return [...types].map(({ name }) => {
+    const code = encoders.get(name)?.replace(/\$root\.[\w.]+\.(\w+)\.encode\(/g, "encode$1(");
+    if (
+      code === undefined ||
+      /\$(?!(?:Writer|util|Object|Error|undefined|unknowns)\b)/.test(code)
+    ) {
+      throw new Error(`${name}: the generated encoder has changed`);
+    }
+    return `function encode${name}${code}`;
+  });
+}
+
+/** Serves as a value and as its type. */
+function enumsTable(enums) {
+  const nameOf = ({ fullName }) => fullName.slice(`.${PACKAGE}.`.length);
+  return JSON.stringify(Object.fromEntries(enums.map((each) => [nameOf(each), each.values])));
 }
 
 function load(schemaPath, packageName) {
@@ -223,5 +264,7 @@ function callsType(name, methods) {
 
 function methodEntry({ name, parent, requestType, responseType }) {
   const path = `/${PACKAGE}.${parent.name}/${name}`;
-  return `  ${name}: { path: "${path}", request: ${PACKAGE}.${requestType}, response: ${PACKAGE}.${responseType} },`;
+  const request = `{ encode: encode${requestType} }`;
+  const response = `{ decode: (encoded) => decode(read${responseType}, encoded) }`;
+  return `  ${name}: { path: "${path}", request: ${request}, response: ${response} },`;
 }

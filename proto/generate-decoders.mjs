@@ -57,9 +57,15 @@ export function decoderOf(type) {
   return `(reader) => read${type.name}(reader, reader.len - reader.pos, 0, undefined)`;
 }
 
-/** A message field that occurs twice on the wire is merged, so a reader takes the `earlier` value. */
-export function readerOf(type) {
-  const defaults = type.fieldsArray.map((field) => `${field.name}: ${defaultOf(field)}`);
+/**
+ * A message field that occurs twice on the wire is merged, so a reader takes the `earlier` value.
+ * `absent` is the code for the value of a field that `canBeAbsent`.
+ */
+export function readerOf(type, absent) {
+  const defaults = type.fieldsArray.map(
+    (field) => `${field.name}: ${canBeAbsent(field) ? absent : defaultOf(field)}`,
+  );
+  const cases = type.fieldsArray.flatMap((field) => casesOf(field, absent));
   // For a message without fields, protobufjs checks the whole tag instead of its field number.
   const fieldNumber = defaults.length === 0 ? "tag" : "tag >>> 3";
   return `function read${type.name}(reader, size, depth, earlier) {
@@ -68,7 +74,7 @@ export function readerOf(type) {
   while (reader.pos < reader.len) {
     const tag = reader.tag();
     switch (tag) {
-      ${type.fieldsArray.flatMap(casesOf).join("\n      ")}
+      ${cases.join("\n      ")}
       default: reader.skipType(tag & 7, depth, ${fieldNumber});
     }
   }
@@ -87,12 +93,11 @@ export function canBeAbsent(field) {
 }
 
 function defaultOf(field) {
-  if (canBeAbsent(field)) return "undefined";
   if (field.map) return "{}";
   return field.repeated ? "[]" : scalarOf(field).zero;
 }
 
-function casesOf(field) {
+function casesOf(field, absent) {
   const target = `message.${field.name}`;
   const on = (wireType, code) => `case ${tagOf(field.id, wireType)}: ${code}; break;`;
   if (field.map) {
@@ -110,7 +115,7 @@ function casesOf(field) {
   }
   // The last field of a oneof on the wire wins.
   const others = field.partOf?.fieldsArray.filter((other) => other !== field) ?? [];
-  const cleared = others.map(({ name }) => `; message.${name} = undefined`);
+  const cleared = others.map(({ name }) => `; message.${name} = ${absent}`);
   return [on(wireType, `${target} = ${read}${cleared.join("")}`)];
 }
 

@@ -80,7 +80,7 @@ if (
   generateDescriptors(here, target);
 }
 const publicSchema = join(here, "ottla/v1/ottla.proto");
-if (!isFresh(join(target, "ottla.api.d.ts"), [publicSchema, ...apiGenerators])) {
+if (!isFresh(join(target, "ottla.api.d.ts"), [publicSchema, script, ...apiGenerators])) {
   generateApi(publicSchema, target);
 }
 // These are TypeScript: the compiler carries them over by itself.

@@ -1,9 +1,9 @@
 /** Maps the names that the admin client's options use to the enum values of the gRPC API. */
-import { ottla } from "../../gen/ottla.js";
+import { ENUMS } from "../../gen/ottla.api.js";
 
-const { ConfigResourceType } = ottla.v1;
-const { Operation } = ottla.v1.ConfigOperation;
-const { ElectionType } = ottla.v1.ElectLeadersRequest;
+const { ConfigResourceType } = ENUMS;
+const Operation = ENUMS["ConfigOperation.Operation"];
+const ElectionType = ENUMS["ElectLeadersRequest.ElectionType"];
 
 export const CONFIG_RESOURCE_TYPE: Readonly<Record<"topic" | "broker" | "group", number>> = {
   group: ConfigResourceType.CONFIG_RESOURCE_TYPE_GROUP,

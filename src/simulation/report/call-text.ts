@@ -1,6 +1,9 @@
 /** Words for the requests and responses that move records or offsets. Other messages get none. */
+import { decodeMessage } from "../../adapters/grpc/messages.ts";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { isControl, lastOffset, readBatchHeader, splitBatches } from "../../core/record/batch.ts";
 import { type Calls, METHODS } from "../../gen/ottla.api.js";
+import { CODECS } from "../../gen/ottla.codecs.js";
 import { offsetsText } from "./client-events.ts";
 
 /** By `ShareAcknowledgement.Type`. */
@@ -21,7 +24,18 @@ export interface CallNames {
   topicOf(id: string): string;
 }
 
-const REQUESTS: Texts<"request"> = {
+/** The SDK has no decoders for requests, so these are the broker's. */
+const REQUEST_CODECS = {
+  Produce: CODECS.ProduceRequest,
+  Fetch: CODECS.FetchRequest,
+  Session: CODECS.GroupCalls,
+  OffsetCommit: CODECS.OffsetCommitRequest,
+  TransactionOffsetCommit: CODECS.TransactionOffsetCommitRequest,
+  EndTransaction: CODECS.EndTransactionRequest,
+  ShareSession: CODECS.ShareRequest,
+};
+
+const REQUESTS: Pick<Texts<"request">, keyof typeof REQUEST_CODECS> = {
   Produce: ({ partitions }) =>
     partitions.map(({ batch, partition, topic }) => {
       const count = readBatchHeader(batch).recordsCount;
@@ -83,11 +97,13 @@ export function readMessage(
   side: "request" | "response",
   bytes: Uint8Array,
 ): { readonly message: unknown; readonly text: string } | undefined {
-  const describe = (side === "request" ? REQUESTS : RESPONSES)[call.method];
+  const method = call.method as keyof typeof REQUEST_CODECS;
+  const describe = (side === "request" ? REQUESTS : RESPONSES)[method];
   if (describe === undefined) return undefined;
-  // The generated types show only the direction that a client needs.
-  const codec = METHODS[call.method][side] as { decode(bytes: Uint8Array): unknown };
-  const message = codec.decode(bytes);
+  const message =
+    side === "request"
+      ? decodeMessage<unknown>(REQUEST_CODECS[method], bufferOf(bytes))
+      : METHODS[method].response.decode(bytes);
   return { message, text: describe(message as never, call).join(" and ") };
 }
 

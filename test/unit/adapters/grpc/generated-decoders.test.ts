@@ -10,6 +10,7 @@ import {
 } from "../../../../src/adapters/grpc/messages.ts";
 import { CODECS as INTERNAL_CODECS } from "../../../../src/gen/internal.codecs.js";
 import { ottla as internal } from "../../../../src/gen/internal.js";
+import { METHODS } from "../../../../src/gen/ottla.api.js";
 import { CODECS } from "../../../../src/gen/ottla.codecs.js";
 import { ottla } from "../../../../src/gen/ottla.js";
 
@@ -45,11 +46,12 @@ function messages(type: protobuf.Type): fc.Arbitrary<Fields> {
 }
 
 /** Copies a message of protobufjs, with the defaults that it has on its prototype. */
-function plain(type: protobuf.Type, message: Fields): Fields {
+function plain(type: protobuf.Type, message: Fields, absent?: null): Fields {
   const fields = type.fieldsArray.map(({ name, repeated, resolvedType }) => {
     const copy = (value: unknown): unknown => {
-      if (value === null) return undefined;
-      if (resolvedType instanceof protobuf.Type) return plain(resolvedType, value as Fields);
+      if (value === null) return absent;
+      if (resolvedType instanceof protobuf.Type)
+        return plain(resolvedType, value as Fields, absent);
       return value instanceof Uint8Array ? new Uint8Array(value) : value;
     };
     return [name, repeated ? (message[name] as unknown[]).map(copy) : copy(message[name])];
@@ -92,6 +94,25 @@ describe.each(SCHEMAS)("%s", (packageName, path, codecs, classes) => {
       await fc.assert(property, { numRuns: 8, seed: 1 });
     }
   });
+});
+
+test("the SDK encodes each request and decodes each response as protobufjs does", async () => {
+  const file = fileURLToPath(new URL("../../../../proto/ottla/v1/ottla.proto", import.meta.url));
+  const root = new protobuf.Root().loadSync(file).resolveAll();
+  const classOf = ({ name }: protobuf.Type) => (ottla.v1 as unknown as Codecs)[name]!;
+  for (const [name, { path, request, response }] of Object.entries(METHODS)) {
+    const method = root.lookupService(path.split("/")[1]!).methods[name]!;
+    const [asked, answered] = [method.resolvedRequestType!, method.resolvedResponseType!];
+    const property = fc.property(messages(asked), messages(answered), (sent, answer) => {
+      const encoded = Buffer.from(request.encode(sent as never).finish());
+      expect(encoded, name).toEqual(Buffer.from(encodeMessage(classOf(asked), sent)));
+      const bytes = Buffer.from(encodeMessage(classOf(answered), answer));
+      expect(response.decode(new Uint8Array(bytes)), name).toStrictEqual(
+        plain(answered, decodeMessage(classOf(answered), bytes), null),
+      );
+    });
+    await fc.assert(property, { numRuns: 8, seed: 1 });
+  }
 });
 
 test("a decoded message keeps its defaults when it is spread", () => {

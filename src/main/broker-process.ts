@@ -18,8 +18,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from "../adapters/disk/private-files.ts";
+import { nodeExecutable } from "../adapters/system/node-executable.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
-import { nodeExecutable } from "../adapters/system/runtime.ts";
 import { isErrorCode, OttlaError } from "../core/model/errors.ts";
 import type { BrokerId } from "../core/model/ids.ts";
 import { isBrokerVariable } from "./environment.ts";

@@ -25,7 +25,8 @@ const NATIVE_LEAST_BYTES = 512;
 
 const loaded: Partial<NativePackages> = {};
 const missing = new Set<string>();
-let chosenCrc32c: Crc32c | undefined;
+let portableCrc32c: Crc32c | undefined;
+let nativeCrc32c: Crc32c | undefined;
 
 /** For raw blocks. */
 export const snappy: Codec = {
@@ -42,20 +43,15 @@ export const lz4: Codec = {
 };
 
 export const crc32c: Crc32c = (bytes, seed = 0) => {
-  chosenCrc32c ??= chooseCrc32c();
-  return chosenCrc32c(bytes, seed);
+  portableCrc32c ??= createPortableCrc32c();
+  if (bytes.length < NATIVE_LEAST_BYTES) return portableCrc32c(bytes, seed);
+  nativeCrc32c ??= native("@node-rs/crc32")?.crc32c ?? portableCrc32c;
+  return nativeCrc32c(bytes, seed);
 };
 
 /** Loads all native packages, and names those that cannot be loaded. */
 export function missingNativePackages(): string[] {
   return (["@node-rs/crc32", "snappy", "lz4-napi"] as const).filter((name) => !native(name));
-}
-
-function chooseCrc32c(): Crc32c {
-  const portable = createPortableCrc32c();
-  const fast = native("@node-rs/crc32")?.crc32c ?? portable;
-  return (bytes, seed) =>
-    bytes.length < NATIVE_LEAST_BYTES ? portable(bytes, seed) : fast(bytes, seed);
 }
 
 function native<Name extends keyof NativePackages>(name: Name): NativePackages[Name] | undefined {

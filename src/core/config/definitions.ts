@@ -25,6 +25,9 @@ import { BROKER_CONFIGS_SERVER } from "./keys/server.ts";
 import { TOPIC_CONFIGS } from "./keys/topic.ts";
 import { refuseProtection } from "./protection.ts";
 import { quoteValue } from "./secrets.ts";
+import { splitList } from "./split-list.ts";
+
+export { splitList };
 
 export type ConfigScope = "topic" | "broker" | "group";
 export type ConfigType =
@@ -165,14 +168,6 @@ export function actingValue(scope: ConfigScope, key: string, value: string): str
     return value.trim() === "" || inLiterals(supported, value.trim()) ? value : low.split(",")[0]!;
   if (inRanges(supported, Number(value))) return value;
   return Number(value) < Number(low) ? low : high;
-}
-
-/** A list value's elements; empty ones are left out. */
-export function splitList(value: string): readonly string[] {
-  return value
-    .split(",")
-    .map((part) => part.trim())
-    .filter((part) => part !== "");
 }
 
 /** Describes the allowed values, for an error message. */

@@ -1,6 +1,6 @@
 /** The topic setting with which an owner ends the retention holds of queues. */
 import { OttlaError } from "../model/errors.ts";
-import { splitList } from "./definitions.ts";
+import { splitList } from "./split-list.ts";
 
 export const EXCLUDED_GROUPS = "share.retention.hold.excluded.groups";
 

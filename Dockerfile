@@ -16,7 +16,7 @@ RUN npm run --silent build \
  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
  && find node_modules/classic-level/prebuilds -mindepth 1 -maxdepth 1 -type d \
       ! -name "linux-$(node -p process.arch)" -exec rm -r {} + \
- && rm -rf node_modules/classic-level/deps node_modules/.package-lock.json dist/cjs \
+ && rm -rf node_modules/classic-level/deps node_modules/.package-lock.json dist/cjs/simulation.cjs \
  && find node_modules dist -type f \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' \
       -o -name '*.map' -o -name '*.md' -o -name '*.flow' \) -delete
 

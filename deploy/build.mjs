@@ -56,9 +56,10 @@ async function build() {
   // Taken before compiling, so that an edit during the build causes another one.
   const sources = fingerprint(SOURCES);
   run("tsc -p tsconfig.build.json");
-  const { bundleCommand, bundleCommonJs, ENTRY_POINTS } = await import("./bundle.mjs");
+  const { bundleCommand, bundleLibrary } = await import("./bundle.mjs");
   await bundleCommand();
-  await bundleCommonJs(ENTRY_POINTS, ".");
+  // This replaces the compiler's entry points, so it comes after the command's bundle.
+  await bundleLibrary();
   run("node console/build.mjs");
   // Release 0.2.0 had `ottla/schema` in this file, and scripts may load it by its path.
   fs.mkdirSync("dist/schema-client");

@@ -1,14 +1,14 @@
-/** Bundles the compiler's output. Only the command's bundle holds dependencies. */
+/** Bundles the compiler's output: one bundle for the command, and one for the entry points. */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, posix, relative } from "node:path";
 import { rolldown } from "rolldown";
 
 const PARTS = "dist/cli/parts";
-const COMMONJS_TYPES = "dist/cjs/types";
+const LIBRARY = "dist/cjs";
 
 export const MANIFEST = JSON.parse(readFileSync("package.json", "utf8"));
 /** The `exports` of package.json are the only list of entry points. */
-export const ENTRY_POINTS = Object.values(MANIFEST.exports).filter((entry) => entry.import);
+const ENTRY_POINTS = Object.values(MANIFEST.exports).filter((entry) => entry.import);
 export const BUNDLE_OPTIONS = { platform: "node", external: isPackage };
 
 /** What most starts load, and the packages that have no CommonJS form. Their imports come along. */
@@ -17,6 +17,41 @@ const IN_COMMAND = new Set([
   ...["prom-client", "protobufjs", "string-width", "zod", "@marcbachmann/cel-js", "jose"],
   ...["http-proxy-agent", "https-proxy-agent", "@peculiar/x509", "level", "openid-client"],
 ]);
+/** What every client loads. */
+const IN_LIBRARY = new Set(["@grpc/grpc-js", "protobufjs"]);
+/**
+ * What the entry points get in place of these packages. The index of grpc-js also loads its server and
+ * every load balancer. 64-bit integers are numbers (proto/int64.mjs).
+ */
+const SUBSTITUTES = {
+  "@grpc/grpc-js": `
+    export { CallCredentials } from "@grpc/grpc-js/build/src/call-credentials.js";
+    import "@grpc/grpc-js/build/src/channel.js";
+    export { ChannelCredentials } from "@grpc/grpc-js/build/src/channel-credentials.js";
+    export { Client } from "@grpc/grpc-js/build/src/client.js";
+    export { Status as status } from "@grpc/grpc-js/build/src/constants.js";
+    export { Metadata } from "@grpc/grpc-js/build/src/metadata.js";
+    import { setup as setUpBalancer } from "@grpc/grpc-js/build/src/load-balancer-pick-first.js";
+    import { setup as setUpResolver } from "@grpc/grpc-js/build/src/resolver-ip.js";
+    setUpBalancer();
+    setUpResolver();`,
+  long: "module.exports = null;",
+};
+/**
+ * The main entry point's parts. Each takes the modules that match, with their imports, unless an earlier
+ * part has them. The classes of the last part load `deferred` when they first use it.
+ */
+const SDK_PARTS = [
+  {
+    name: "base",
+    test: /dist.client.(?:producer.producer|serializers|shapes|consumer.(?:headers|core.messages))\.js$/,
+  },
+  {
+    name: "deferred",
+    test: /dist.client.(?:admin|consumer|queue).(?!(?:admin|consumer|queue-consumer|admin.queue-admin)\.js$)/,
+  },
+  { name: "classes", test: /dist.client.index\.js$/ },
+];
 /** Imports of those packages that stay installed files: the way to each, from this package. */
 const LEFT_INSTALLED = [
   { importer: /classic-level.[\w-]+\.js$/, name: "./binding", way: ["classic-level"] },
@@ -25,6 +60,8 @@ const LEFT_INSTALLED = [
 /** Optional imports of those packages, for features that Ottla does not use. */
 const NOT_INSTALLED = ["kerberos", "supports-color"];
 const INSTALLED = "\0installed:";
+const SUBSTITUTE = "\0substitute:";
+const SDK_MODULE = /^dist.(?:client|streams)\b/;
 
 /**
  * Finding, opening and compiling hundreds of modules would take half of a start. The parts are
@@ -36,8 +73,7 @@ export async function bundleCommand() {
     external: NOT_INSTALLED,
     input: ["dist/cli/ottla.cjs", "dist/cli/main.js"],
     plugins: [
-      { name: "dependencies", resolveId: resolveDependency, load: loadInstalled },
-      { name: "grpc-files", transform: { filter: { id: /grpc-js/ }, handler: withGrpcDirectory } },
+      ...including(IN_COMMAND),
       { name: "level", transform: { filter: { id: /level-package\.js$/ }, handler: withRequire } },
       {
         name: "reflection",
@@ -98,12 +134,21 @@ function withRequire(code) {
   return code.replaceAll("loadPackage(", "require(");
 }
 
-function resolveDependency(name, importer) {
+/** The plugins that put these packages and their imports into a bundle, and leave all others out. */
+function including(packages) {
+  const resolveId = (name, importer) => resolveDependency(name, importer, packages);
+  return [
+    { name: "dependencies", resolveId, load: loadInstalled },
+    { name: "grpc-files", transform: { filter: { id: /grpc-js/ }, handler: withGrpcDirectory } },
+  ];
+}
+
+function resolveDependency(name, importer, packages) {
   if (importer === undefined) return null;
   const index = LEFT_INSTALLED.findIndex((one) => one.name === name && one.importer.test(importer));
   if (index >= 0) return `${INSTALLED}${index}`;
   if (!isPackage(name) || packageDirectoryOf(importer) !== undefined) return null;
-  return IN_COMMAND.has(/^(@[^/]+\/)?[^/]+/.exec(name)[0]) ? null : { id: name, external: true };
+  return packages.has(/^(@[^/]+\/)?[^/]+/.exec(name)[0]) ? null : { id: name, external: true };
 }
 
 /** A package manager may show a package only to the one that depends on it. */
@@ -133,6 +178,20 @@ function withPlainExports(code) {
   );
 }
 
+/** Moves the `require` of that part to each use of it. A process that only produces never loads it. */
+function withDeferredPart(code) {
+  const [declaration, name, call] = /^const (\w+) = (require\("\.\/deferred\.cjs"\));$/m.exec(code);
+  return code
+    .replace(declaration, `let ${name};`)
+    .replace(new RegExp(`\\b${name}\\.`, "g"), `(${name} ??= ${call}).`);
+}
+
+/** One other character would make V8 decode the whole file, and keep it at two bytes a character. */
+function asAscii(code) {
+  const hexOf = (unit) => unit.charCodeAt(0).toString(16).padStart(4, "0");
+  return code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${hexOf(unit)}`);
+}
+
 function packageDirectoryOf(file) {
   return /^.*node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/.exec(file)?.[0];
 }
@@ -152,26 +211,51 @@ export function licenses(files) {
 }
 
 /**
- * Adds a CommonJS form of the entry points to the package at `root`, for loaders that cannot `require`
- * an ES module, such as Jest's.
+ * Writes the entry points as CommonJS, which also suits loaders that cannot `require` an ES module,
+ * such as Jest's. The ES modules only export from there, so both formats have the same classes.
  */
-export async function bundleCommonJs(entryPoints, root) {
-  const input = Object.fromEntries(
-    entryPoints.map((entry) => [basename(entry.require.default, ".cjs"), entry.import.default]),
-  );
-  const bundle = await rolldown({ ...BUNDLE_OPTIONS, input, cwd: resolve(root) });
-  await bundle.write({
-    dir: "dist/cjs",
-    comments: { legal: true, annotation: true, jsdoc: false },
+export async function bundleLibrary() {
+  const nameOf = (entry) => basename(entry.require.default, ".cjs");
+  const bundle = await rolldown({
+    platform: "node",
+    input: Object.fromEntries(ENTRY_POINTS.map((entry) => [nameOf(entry), entry.import.default])),
+    plugins: [
+      {
+        name: "substitutes",
+        resolveId: (name) => (Object.hasOwn(SUBSTITUTES, name) ? `${SUBSTITUTE}${name}` : null),
+        load: (id) => (id.startsWith(SUBSTITUTE) ? SUBSTITUTES[id.slice(SUBSTITUTE.length)] : null),
+      },
+      ...including(IN_LIBRARY),
+    ],
+    // Rolldown would read `__filename` instead, which an application's ES module bundle lacks.
+    transform: { define: { "import.meta.url": "undefined" } },
+  });
+  const { output } = await bundle.generate({
     format: "cjs",
+    strict: true,
+    comments: false,
     entryFileNames: "[name].cjs",
-    chunkFileNames: "parts/[name].cjs",
+    // The simulation recognises the SDK in a stack trace by its path.
+    chunkFileNames: ({ moduleIds }) =>
+      `${moduleIds.some((id) => SDK_MODULE.test(relative(".", id))) ? "client" : "parts"}/[name].cjs`,
+    codeSplitting: { groups: SDK_PARTS },
     // Jest's default mode cannot run `import()`.
     dynamicImportInCjs: false,
   });
+  for (const { code, fileName, name } of output) {
+    const loading = name === "classes" ? withDeferredPart(code) : code;
+    mkdirSync(dirname(join(LIBRARY, fileName)), { recursive: true });
+    writeFileSync(join(LIBRARY, fileName), asAscii(withPlainExports(loading)));
+  }
+  writeFileSync(join(LIBRARY, "LICENSES.txt"), licenses(output.flatMap((part) => part.moduleIds)));
+  for (const entry of ENTRY_POINTS) {
+    const { exports } = output.find((part) => part.isEntry && part.name === nameOf(entry));
+    const from = posix.relative(posix.dirname(entry.import.default), entry.require.default);
+    writeFileSync(entry.import.default, `export { ${exports.join(", ")} } from "${from}";\n`);
+    copyDeclarations(entry.import.types, join(LIBRARY, "types"));
+  }
   // TypeScript takes the module format of a declaration file from the nearest package.json.
-  for (const entry of entryPoints) copyDeclarations(entry.import.types, join(root, COMMONJS_TYPES));
-  writeFileSync(join(root, COMMONJS_TYPES, "package.json"), '{ "type": "commonjs" }\n');
+  writeFileSync(join(LIBRARY, "types/package.json"), '{ "type": "commonjs" }\n');
 }
 
 /** Copies a declaration file in `dist`, and all that it imports, to the same places in `folder`. */

@@ -3,39 +3,36 @@
  * that the SDK's entry points import, at the same paths as in `ottla`.
  */
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { tmpdir } from "node:os";
-import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
+import { isAbsolute, join, relative, resolve } from "node:path";
 import { rolldown } from "rolldown";
-import { BUNDLE_OPTIONS, bundleCommonJs, copyDeclarations, MANIFEST } from "./bundle.mjs";
+import { BUNDLE_OPTIONS, copyDeclarations, MANIFEST } from "./bundle.mjs";
 import { npmCommand } from "./npm.mjs";
 
 const EXPORTS = pick(MANIFEST.exports, [".", "./schema", "./streams"]);
 /** Loaded on first use. The application installs those that it needs. */
 const ON_DEMAND = [
   ...["snappy", "lz4-napi"],
-  ...["avsc", "ajv", "ajv-formats", "@bufbuild/protobuf"],
+  ...["avsc", "ajv", "ajv-draft-04", "ajv-formats", "@bufbuild/protobuf"],
 ];
 /** Only streams need LevelDB. The adapter relies on the internals of this exact version. */
 const PINNED_ON_DEMAND = ["classic-level"];
 /** Every batch has a checksum, so the native one is installed wherever it has a binary. */
 const WITH_FALLBACK = ["@node-rs/crc32"];
-
-/** The generated messages need only this part of protobufjs, whose whole package takes 4 MB. */
-const PROTOBUF = { specifier: "protobufjs/minimal.js", file: "dist/vendor/protobufjs.cjs" };
-/** Editors read these from the declaration files. */
-const DOC_COMMENT = /^ *\/\*\*[\s\S]*?\*\/\n/gm;
+const OTHER_FILES = ["dist/cjs/LICENSES.txt", "dist/cjs/types/package.json"];
 
 const destination = resolve(process.argv[2] ?? ".");
 const root = mkdtempSync(join(tmpdir(), "ottla-client-"));
 try {
   const entryPoints = Object.values(EXPORTS);
   const { files, packages } = await followImports(entryPoints.map((entry) => entry.import.default));
-  for (const file of files) copyModule(file);
-  await bundleProtobuf();
-  for (const entry of entryPoints) copyDeclarations(entry.import.types, join(root, "dist"));
-  await bundleCommonJs(entryPoints, root);
+  for (const file of [...files, ...OTHER_FILES]) cpSync(file, join(root, file));
+  for (const entry of entryPoints) {
+    for (const types of ["dist", "dist/cjs/types"])
+      copyDeclarations(entry.import.types, join(root, types));
+  }
   cpSync("LICENSE", join(root, "LICENSE"));
   cpSync("deploy/client/README.md", join(root, "README.md"));
   writeFileSync(join(root, "package.json"), `${JSON.stringify(manifestOf(packages), null, 2)}\n`);
@@ -47,41 +44,22 @@ try {
   rmSync(root, { recursive: true, force: true });
 }
 
-/** Returns the files that the entry points reach, and the packages that load with them. */
+/** Returns the files that the entry points reach, and the other packages that those files name. */
 async function followImports(input) {
   const files = [];
   const packages = new Set();
-  const moduleParsed = ({ id, importedIds, inputFormat }) => {
+  const moduleParsed = ({ id, importedIds }) => {
     if (!isAbsolute(id)) return;
     files.push(relative(".", id));
-    // A CommonJS file exists only to `require` packages on demand.
-    if (inputFormat === "cjs") return;
     for (const target of importedIds) {
-      if (isAbsolute(target) || isBuiltin(target) || target === PROTOBUF.specifier) continue;
-      packages.add(/^(?:@[^/]+\/)?[^/]+/.exec(target)[0]);
+      if (!isAbsolute(target) && !isBuiltin(target))
+        packages.add(/^(?:@[^/]+\/)?[^/]+/.exec(target)[0]);
     }
   };
   const plugins = [{ name: "follow-imports", moduleParsed }];
   await (await rolldown({ ...BUNDLE_OPTIONS, input, plugins })).generate();
-  return { files, packages: [...packages].sort((left, right) => left.localeCompare(right)) };
-}
-
-function copyModule(file) {
-  const vendored = `from "./${relative(dirname(file), PROTOBUF.file).replaceAll(sep, "/")}"`;
-  const text = readFileSync(file, "utf8").replaceAll(`from "${PROTOBUF.specifier}"`, vendored);
-  mkdirSync(join(root, dirname(file)), { recursive: true });
-  const code = text.replace(DOC_COMMENT, "");
-  // Almost half of the generated file is indentation.
-  const isGenerated = dirname(file) === join("dist", "gen");
-  writeFileSync(join(root, file), isGenerated ? code.replace(/^ +/gm, "") : code);
-}
-
-async function bundleProtobuf() {
-  const bundle = await rolldown({ platform: "node", input: `node_modules/${PROTOBUF.specifier}` });
-  await bundle.write({ format: "cjs", file: join(root, PROTOBUF.file) });
-  for (const name of ["protobufjs", "long"]) {
-    cpSync(`node_modules/${name}/LICENSE`, join(root, dirname(PROTOBUF.file), `${name}.LICENSE`));
-  }
+  const required = [...packages].filter((name) => !ON_DEMAND.includes(name));
+  return { files, packages: required.sort((left, right) => left.localeCompare(right)) };
 }
 
 function manifestOf(packages) {

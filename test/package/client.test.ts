@@ -152,10 +152,11 @@ describe("with the packages that the manual lists", () => {
     const names = [...table.matchAll(/`npm install ([^`]+)`/g)].flatMap(([, list]) =>
       list!.split(" "),
     );
-    const { dependencies } = JSON.parse(textOf("package.json"));
+    const { dependencies, devDependencies } = JSON.parse(textOf("package.json"));
     await installInto(project, [
       ...names.map((name) => `${name}@${dependencies[name]}`),
       TYPESCRIPT_5,
+      `@types/node@${devDependencies["@types/node"]}`,
     ]);
   });
 

@@ -213,8 +213,39 @@ describe("an application with the package", () => {
   });
 
   it("gives `require` and `import` the same classes", async () => {
-    const script = `import("ottla").then((esm) => console.log(esm.Admin === require("ottla").Admin))`;
-    expect(await output([process.execPath, "--eval", script])).toBe("true");
+    const script = `Promise.all(["", "/schema", "/streams", "/testing", "/simulation"].map(async (path) => {
+      const [esm, common] = [await import("ottla" + path), require("ottla" + path)];
+      return Object.keys({ ...esm, ...common }).filter((name) => esm[name] !== common[name]);
+    })).then((names) => console.log(names.flat()))`;
+    expect(await output([process.execPath, "--eval", script])).toBe("[]");
+  });
+
+  it("throws one OttlaError from every entry point, with the SDK's functions in its stack", async () => {
+    const script = `const { OttlaError, Producer } = require("ottla");
+      Promise.allSettled([
+        async () => new Producer({ bootstrapServers: 1 }),
+        async () => new (await import("ottla/schema")).SchemaRegistry({ url: 1 }),
+        async () => (await import("ottla/streams")).topic(1),
+        async () => (await import("ottla/testing")).startCluster({ brokers: -1 }),
+      ].map((call) => call())).then((all) => {
+        console.log(String(all.map(({ reason }) => reason instanceof OttlaError)), all[0].reason.stack);
+      })`;
+    expect(await output([process.execPath, "--eval", script])).toMatch(
+      /^true,true,true,true .*at new Producer /s,
+    );
+  });
+
+  it("sends a first record with a few files of its own, and no other package", async () => {
+    const script = `const producer = new (require("ottla").Producer)({ bootstrapServers: process.env.OTTLA_BOOTSTRAP_SERVERS });
+      producer.send({ topic: "first-records", value: "x" })
+        .then(() => console.log(Object.keys(require.cache).join("\\n")))
+        .then(() => producer.close())`;
+    const files = (await output([process.execPath, "--eval", script])).split("\n");
+    expect(files.filter((file) => !file.includes("ottla/dist/cjs/"))).toEqual([]);
+    expect(files.length).toBeLessThanOrEqual(3);
+    expect(files.map((file) => readFileSync(file, "latin1")).join("").length).toBeLessThan(
+      2_000_000,
+    );
   });
 
   it.each(Object.entries(COMPILERS))(

@@ -5,7 +5,7 @@ import { PACKAGE_ROOT } from "../../adapters/system/package-root.ts";
 import { runOutside } from "./guest.ts";
 
 /** Ottla is outside node_modules in a checkout and in a linked package. */
-const OWN_FOLDERS = ["src", "dist", "dist-tools/src"]
+const OWN_FOLDERS = ["src", "dist", "dist/cjs", "dist-tools/src"]
   .map((name) => join(PACKAGE_ROOT, name, sep))
   .flatMap((path) => [path, pathToFileURL(path).href]);
 const FRAMES_MAX = 100;

@@ -10,6 +10,12 @@ const PlatformWriter: typeof $protobuf.Writer = $protobuf.util.Buffer
  * refuse. This writer replaces it with U+FFFD, as Node does in a longer string.
  */
 export class RequestWriter extends PlatformWriter {
+  /** Growing the buffer would copy all that is written so far. */
+  constructor(expectedBytes: number) {
+    super();
+    if (expectedBytes > this.buf.length) this.buf = PlatformWriter.alloc(expectedBytes);
+  }
+
   override string(value: string): $protobuf.Writer {
     return super.string((value as string & { toWellFormed(): string }).toWellFormed());
   }

@@ -8,7 +8,10 @@ import { plainDetails } from "../../adapters/http2/connection-error.ts";
 import { RequestWriter } from "../../adapters/http2/request-writer.ts";
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
-import { type Calls, METHODS } from "../../gen/ottla.api.js";
+import { type Calls, METHODS, type ProduceRequest } from "../../gen/ottla.api.js";
+
+/** Room for the numbers, tags and lengths of a message. */
+const FIELDS_BYTES = 64;
 
 export function methodPath(name: keyof Calls): string {
   return METHODS[name].path;
@@ -19,9 +22,17 @@ export function serializer<Name extends keyof Calls>(
 ): (request: Calls[Name]["request"]) => Buffer {
   const codec = METHODS[name].request;
   return (request) => {
-    const bytes = codec.encode(request, new RequestWriter()).finish();
-    return bufferOf(bytes);
+    const writer = new RequestWriter(name === "Produce" ? sizeOf(request as ProduceRequest) : 0);
+    codec.encode(request, writer);
+    return bufferOf(writer.finish(true));
   };
+}
+
+/** An estimate that is rarely too small. */
+function sizeOf({ partitions, transactionalId = "" }: ProduceRequest): number {
+  let bytes = FIELDS_BYTES + transactionalId.length;
+  for (const { batch, topic } of partitions) bytes += FIELDS_BYTES + topic.length + batch.length;
+  return bytes;
 }
 
 export function deserializer<Name extends keyof Calls>(

@@ -282,7 +282,9 @@ export class BatchBuilder {
       fieldSize(key) +
       fieldSize(value) +
       varintSize(headers.length);
-    for (const header of headers) size += fieldSize(header.key) + fieldSize(header.value);
+    // V8 does not optimize `for...of` on a frozen array, which a producer's empty list is.
+    for (let index = 0; index < headers.length; index++)
+      size += fieldSize(headers[index]!.key) + fieldSize(headers[index]!.value);
     this.#reserve(varintSize(size) + size);
     const bytes = this.#bytes;
     let at = writeVarint(bytes, this.#position, size);
@@ -292,8 +294,8 @@ export class BatchBuilder {
     at = writeField(bytes, writeField(bytes, at, key), value);
     if (at === NOT_ASCII) return at;
     at = writeVarint(bytes, at, headers.length);
-    for (const header of headers)
-      at = writeField(bytes, writeField(bytes, at, header.key), header.value);
+    for (let index = 0; index < headers.length; index++)
+      at = writeField(bytes, writeField(bytes, at, headers[index]!.key), headers[index]!.value);
     return at;
   }
 

@@ -165,6 +165,8 @@ export function recordBytes(
 ): number {
   let size = RECORD_OVERHEAD_BYTES + (key === null ? 0 : key.length);
   if (value !== null) size += value.length;
+  // V8 does not optimize the iteration of a frozen array, which the shared empty list is.
+  if (headers.length === 0) return size;
   for (const header of headers) size += 10 + header.key.length * 3 + (header.value?.length ?? 0);
   return size;
 }

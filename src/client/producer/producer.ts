@@ -74,6 +74,16 @@ const SEND_RULES: OptionRules<SendOptions> = {
   known: { signal: true },
 };
 
+/** Called right after a record has joined its batch. Its result is the result of the send. */
+type Acknowledge = typeof acknowledgement;
+
+/** `send` for `CountedSends`, which watches the batches itself. Not part of the public API. */
+export let sendWith: (
+  producer: Producer,
+  record: ProducerRecord,
+  acknowledge: Acknowledge,
+) => Promise<RecordMetadata>;
+
 /**
  * Writes records. Use one instance per application, so that sends share batches and connections.
  *
@@ -98,6 +108,10 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
   #closed: Promise<void> | undefined;
   /** Ends the wait of `close` for pending sends. */
   #stopWaiting: () => void = () => undefined;
+
+  static {
+    sendWith = (producer, record, acknowledge) => producer.#send(record, undefined, acknowledge);
+  }
 
   constructor(options: AsyncProducerOptions<Key, Value>) {
     checkProducerOptions(options);
@@ -230,7 +244,11 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     await this.close();
   }
 
-  #send(record: ProducerRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata> {
+  #send(
+    record: ProducerRecord<Key, Value>,
+    options?: SendOptions,
+    acknowledge: Acknowledge = acknowledgement,
+  ): Promise<RecordMetadata> {
     try {
       const signal = this.#admit(options);
       const isScheduled = checkRecord(record);
@@ -241,9 +259,9 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
         : prepareRecord(topic, record, this.#format);
       const line = record.topic;
       if (prepared instanceof Promise || this.#serializing.has(line)) {
-        return this.#sendLater({ topic, line }, prepared, signal);
+        return this.#sendLater({ topic, line }, prepared, signal, acknowledge);
       }
-      return this.#submit(topic, prepared, signal);
+      return this.#submit(topic, prepared, signal, acknowledge);
     } catch (thrown) {
       return Promise.reject(toOttlaError(thrown));
     }
@@ -404,8 +422,9 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     { line, topic }: { readonly topic: string; readonly line: string },
     prepared: PreparedRecord | Promise<PreparedRecord>,
     signal: AbortSignal | undefined,
+    acknowledge: Acknowledge,
   ): Promise<RecordMetadata> {
-    const submit = (record: PreparedRecord) => this.#submit(topic, record, signal);
+    const submit = (record: PreparedRecord) => this.#submit(topic, record, signal, acknowledge);
     return this.#serializing.add(line, Promise.resolve(retained(prepared)), submit, signal);
   }
 
@@ -414,6 +433,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     name: string,
     prepared: PreparedRecord,
     signal: AbortSignal | undefined,
+    acknowledge: Acknowledge,
   ): Promise<RecordMetadata> {
     const { partition = NONE, timestamp } = prepared;
     const { core, jobs } = this.#driver;
@@ -421,14 +441,14 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     if (known && !jobs.isBusy(name)) {
       const batch = this.#append(name, prepared);
       if (batch !== undefined) {
-        const acknowledged = acknowledgement(batch, timestamp);
+        const acknowledged = acknowledge(batch, timestamp);
         return signal === undefined ? acknowledged : abortable(acknowledged, signal);
       }
     }
     const kept = withOwnBytes(prepared);
     const step = () => {
       const batch = this.#append(name, kept);
-      return batch && acknowledgement(batch, timestamp);
+      return batch && acknowledge(batch, timestamp);
     };
     const job = new Job<RecordMetadata>({ topic: name, partition }, this.#deadlineMs(), step);
     if (known) this.#driver.waitForMemory(job);

@@ -57,7 +57,8 @@ export function settlementOf(batch: Batch): Settlement {
   return batch.attachment;
 }
 
-function metadataOf(batch: Batch, index: number, timestamp: number): RecordMetadata {
+/** Throws the error of the record's batch. */
+export function metadataOf(batch: Batch, index: number, timestamp: number): RecordMetadata {
   const { partition, topic } = batch.queue;
   const offset = batch.offsetOf(index);
   const place = { topic, partition, offset, timestamp: batch.timestampOf(index, timestamp) };

@@ -36,6 +36,8 @@ beforeAll(async () => {
   await admin.createTopics([
     ...["hours", "source", "copy"].map((name) => ({ name, partitions: 3 })),
     { name: "files", partitions: 1 },
+    { name: "many", partitions: 1 },
+    { name: "whole", partitions: 1 },
     { name: "events", partitions: 1 },
     { name: "large", partitions: 1, configs: { "max.message.bytes": "3000000" } },
     { name: "tail", partitions: 1, configs: { "segment.ms": "1000" } },
@@ -104,6 +106,29 @@ describe("produce", () => {
     expect(await run("consume large --from-beginning -e -f %S,")).toBe("1,2000000,2,3,4,");
     const unacknowledged = await attempt("produce large --acks 0", "x".repeat(4_000_000));
     expect(unacknowledged.code).toBe(5);
+  });
+
+  it("keeps the order and the line numbers of more records than may be in flight", async () => {
+    const lines = Array.from(
+      { length: 120_000 },
+      (_, index) => `${index},${"ü".repeat(index % 9)}`,
+    );
+    const tooLarge = `big,${"x".repeat(1_100_000)}`;
+    await writeFile(join(directory, "many.csv"), lines.toSpliced(70_000, 0, tooLarge).join("\r\n"));
+    const result = await attempt("produce many many.csv many.csv -K ,");
+    expect(jsonLines(result.stdout)).toMatchObject([{ acknowledged: 240_000, failed: 2 }]);
+    expect(result.stderr.match(/many\.csv line \d+/g)).toEqual(
+      Array(2).fill("many.csv line 70001"),
+    );
+    const printed = await run("consume many --from-beginning -e -f %k,%v\\n");
+    expect(printed === `${lines.join("\n")}\n`.repeat(2)).toBe(true);
+  });
+
+  it("writes a file of several chunks as one record", async () => {
+    const text = Array.from({ length: 120_000 }, (_, index) => index).join();
+    await writeFile(join(directory, "whole.txt"), text);
+    await run("produce whole whole.txt --input whole");
+    expect((await run("consume whole --from-beginning -e -f %v")) === text).toBe(true);
   });
 
   it("reads files in order and reports bad lines by file and line", async () => {

@@ -1,19 +1,19 @@
 /** Prints a batch in slices, so that an interrupted group member can commit the printed part. */
 import type { PartitionOffset } from "../../client/index.ts";
-import type { PrintableRecord } from "./record-format.ts";
+import { PrintBuffer } from "./print-buffer.ts";
+import type { PrintableRecord, RecordFormat } from "./record-format.ts";
 
 /** The capacity of a pipe on Linux. */
 const SLICE_BYTES = 65_536;
 
 export class BatchPrinter {
-  readonly #format: (record: PrintableRecord) => Uint8Array;
+  readonly #format: RecordFormat;
   readonly #write: (bytes: Uint8Array) => Promise<void>;
+  readonly #output = new PrintBuffer();
   #partial: PartitionOffset | undefined;
 
-  constructor(
-    format: (record: PrintableRecord) => Uint8Array,
-    write: (bytes: Uint8Array) => Promise<void>,
-  ) {
+  /** `write` must resolve only when it no longer needs the bytes. */
+  constructor(format: RecordFormat, write: (bytes: Uint8Array) => Promise<void>) {
     this.#format = format;
     this.#write = write;
   }
@@ -23,21 +23,23 @@ export class BatchPrinter {
     return this.#partial;
   }
 
+  /** One call at a time. */
   async print(records: readonly PrintableRecord[]): Promise<void> {
-    let slice: Uint8Array[] = [];
-    let sliceBytes = 0;
+    const output = this.#output;
     for (const record of records) {
-      const bytes = this.#format(record);
-      if (sliceBytes > 0 && sliceBytes + bytes.length > SLICE_BYTES) {
-        await this.#write(Buffer.concat(slice));
+      const earlierBytes = output.length;
+      this.#format(record, output);
+      if (earlierBytes > 0 && output.length > SLICE_BYTES) {
+        await this.#flush(earlierBytes);
         this.#partial = { topic: record.topic, partition: record.partition, offset: record.offset };
-        slice = [];
-        sliceBytes = 0;
       }
-      slice.push(bytes);
-      sliceBytes += bytes.length;
     }
-    if (sliceBytes > 0) await this.#write(Buffer.concat(slice));
+    if (output.length > 0) await this.#flush(output.length);
     this.#partial = undefined;
+  }
+
+  async #flush(count: number): Promise<void> {
+    await this.#write(this.#output.head(count));
+    this.#output.drop(count);
   }
 }

@@ -3,9 +3,9 @@ import type { IsolationLevel } from "../../client/index.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import type { ClusterOptions } from "../common.ts";
-import { note, write } from "../output.ts";
+import { note } from "../output.ts";
 import type { RecordDecoder } from "../schema/record-codec.ts";
-import type { PrintableRecord } from "./record-format.ts";
+import type { BatchPrinter } from "./batch-printer.ts";
 
 export interface QueueReading {
   readonly topics: readonly string[];
@@ -15,7 +15,7 @@ export interface QueueReading {
   readonly isolationLevel: IsolationLevel | undefined;
   readonly maxMessages: number | undefined;
   readonly decoder: RecordDecoder | undefined;
-  readonly print: (record: PrintableRecord) => Uint8Array;
+  readonly printer: BatchPrinter;
 }
 
 /** On a stop, output counts as printed only if it is read within this time. */
@@ -23,7 +23,7 @@ const PRINTED_MS = 1_000;
 
 /** Accepts each record once it is written. */
 export async function consumeQueue(reading: QueueReading, options: ClusterOptions): Promise<void> {
-  const { autoOffsetReset, decoder, groupId, isolationLevel, print, topics } = reading;
+  const { autoOffsetReset, decoder, groupId, isolationLevel, printer, topics } = reading;
   const { QueueConsumer } = await import("../../client/index.ts");
   await using queue = new QueueConsumer({
     bootstrapServers: options.bootstrapServer,
@@ -42,7 +42,7 @@ export async function consumeQueue(reading: QueueReading, options: ClusterOption
   const printAll = async (): Promise<void> => {
     for await (const message of queue) {
       const records = decoder === undefined ? [message] : await decoder.decode([message]);
-      await write(Buffer.concat(records.map(print)));
+      await printer.print(records);
       void message.ack();
       if (--left === 0) return;
     }

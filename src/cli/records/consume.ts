@@ -9,6 +9,7 @@ import type {
   TopicPartition,
 } from "../../client/index.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { widenHeapGrowth } from "../../main/heap-growth.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import { integer, type StartPosition } from "../arguments.ts";
 import {
@@ -34,7 +35,7 @@ import {
   partitionRanges,
   untilPosition,
 } from "./positions.ts";
-import { compileFormat, type PrintableRecord, TOKENS_HELP } from "./record-format.ts";
+import { compileFormat, type RecordFormat, TOKENS_HELP } from "./record-format.ts";
 import { recordToJsonText } from "./record-json.ts";
 import { StopOffsets } from "./stop-offsets.ts";
 import { terminalJson } from "./terminal-text.ts";
@@ -63,6 +64,7 @@ const PRINTED_MS = 1_000;
 /** Without a controller, the metadata may name a dead leader. Only the delay shows that. */
 const SLOW_LEADERS_MS = 4_000;
 const DEFAULT_FORMAT = "%v\\n";
+const NEWLINE = Buffer.from("\n");
 
 export function registerConsume(program: Command): void {
   withOutput(
@@ -206,11 +208,12 @@ async function consume(
   command: Command,
 ): Promise<void> {
   // Check the format before connecting: an invalid format is a usage error.
-  const print = printerOf(options);
+  const printer = new BatchPrinter(formatOf(options), write);
   const autoOffsetReset = resetOf(topics, options);
   const search = await searchOf(options, command);
   const decoder = await decoderOf(options, command);
   const partitions = await partitionsOf(topics, options);
+  using _growth = widenHeapGrowth();
   using _reporting = reportMissingLeaders(partitions, options);
   if (options.queue !== undefined) {
     const isGiven = (name: string): boolean => command.getOptionValueSource(name) === "cli";
@@ -222,7 +225,7 @@ async function consume(
       isolationLevel: isGiven("isolation") ? options.isolation : undefined,
       maxMessages: options.maxMessages,
       decoder,
-      print,
+      printer,
     };
     return await consumeQueue(reading, options);
   }
@@ -251,7 +254,6 @@ async function consume(
   };
   onStopSignals({ onStop });
   const stops = new StopOffsets({ ...options, isSearch: search !== undefined });
-  const printer = new BatchPrinter(print, write);
   using heldBack = new HeldBackNotes(partitions, options);
   const findEnds = async (): Promise<readonly PartitionOffset[]> => {
     await heldBack.beforeEnds();
@@ -509,11 +511,12 @@ async function decoderOf(options: Options, command: Command): Promise<RecordDeco
   });
 }
 
-function printerOf(options: Options): (record: PrintableRecord) => Uint8Array {
+function formatOf(options: Options): RecordFormat {
   const forTerminal = process.stdout.isTTY === true && options.raw !== true;
   if (options.output !== "json") return compileFormat(options.format, { forTerminal });
-  return (record) => {
+  return (record, output) => {
     const json = recordToJsonText(record);
-    return Buffer.from(`${forTerminal ? terminalJson(json) : json}\n`);
+    output.add(forTerminal ? terminalJson(json) : json);
+    output.add(NEWLINE);
   };
 }

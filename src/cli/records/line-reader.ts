@@ -1,7 +1,7 @@
 /** Records of `ottla produce`: lines of bytes, with or without a key. */
 
 import { isUtf8 } from "node:buffer";
-import { bufferOf } from "../../adapters/system/buffer-of.ts";
+import { concatBytes } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { asUtf8 } from "./text-encoding.ts";
@@ -10,7 +10,7 @@ const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * Lines without their newline, as views of what was read; a last line without one counts too.
+ * Lines without their newline, as views of the latest chunk; a last line without one counts too.
  * Throws LIMIT_EXCEEDED at a line that no request could carry.
  */
 export async function* linesOf(
@@ -20,16 +20,21 @@ export async function* linesOf(
   let restBytes = 0;
   for await (const chunk of input) {
     const lines: Uint8Array[] = [];
+    const { buffer, byteOffset } = chunk;
     let from = 0;
     for (let end = chunk.indexOf(NEWLINE); end !== -1; end = chunk.indexOf(NEWLINE, from)) {
-      const line = chunk.subarray(from, end);
-      lines.push(rest.length === 0 ? line : Buffer.concat([...rest, line]));
-      rest = [];
-      restBytes = 0;
+      // `subarray` takes twice as long.
+      lines.push(new Uint8Array(buffer, byteOffset + from, end - from));
       from = end + 1;
     }
+    if (rest.length > 0 && lines[0] !== undefined) {
+      lines[0] = concatBytes([...rest, lines[0]]);
+      rest = [];
+      restBytes = 0;
+    }
     if (from < chunk.length) {
-      rest.push(chunk.subarray(from));
+      // The input may reuse the chunk.
+      rest.push(Buffer.from(chunk.subarray(from)));
       restBytes += chunk.length - from;
       if (restBytes > LIMITS.grpcMessageBytes) {
         throw new OttlaError(
@@ -106,11 +111,21 @@ export function recordOf(line: Uint8Array, format: LineFormat): LineRecord | und
   let key: Uint8Array | null = null;
   let value: Uint8Array = line;
   if (format.keySeparator !== undefined) {
-    const at = bufferOf(line).indexOf(format.keySeparator);
+    const at = indexOf(line, format.keySeparator);
     if (at === -1) return undefined;
     key = line.subarray(0, at);
     value = line.subarray(at + format.keySeparator.length);
   }
   const isNull = format.nullValue?.equals(value) === true;
   return { key, value: isNull ? null : value };
+}
+
+/** A key is short, so this loop ends sooner than a call of `Buffer.indexOf`. */
+function indexOf(line: Uint8Array, separator: Uint8Array): number {
+  for (let at = 0; at + separator.length <= line.length; at++) {
+    let same = 0;
+    while (same < separator.length && line[at + same] === separator[same]) same++;
+    if (same === separator.length) return at;
+  }
+  return -1;
 }

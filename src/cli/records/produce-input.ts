@@ -1,8 +1,7 @@
 /** The input of `ottla produce`: opens files, splits them and turns the pieces into records. */
-import { constants, createReadStream, open } from "node:fs";
+import { closeSync, constants, createReadStream, fstatSync, open, read } from "node:fs";
 import { access, stat } from "node:fs/promises";
 import { Socket } from "node:net";
-import type { Readable } from "node:stream";
 import { promisify } from "node:util";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
@@ -11,6 +10,9 @@ import { linesOf, recordOf, separatorBytes, textLinesOf } from "./line-reader.ts
 import { JsonRecordError, recordFromJson } from "./record-json.ts";
 
 export const STANDARD_INPUT = "-";
+/** Each read of a file is a round trip to the thread pool. */
+const FILE_CHUNK_BYTES = 256 * 1024;
+const STANDARD_INPUT_FD = 0;
 
 type Bytes = Uint8Array | string | null;
 
@@ -35,7 +37,11 @@ export interface InputOptions {
 }
 
 export type Parsed =
-  | { readonly type: "record"; readonly record: InputRecord; readonly sourceTopic?: string }
+  | {
+      readonly type: "record";
+      readonly record: InputRecord;
+      readonly sourceTopic?: string | undefined;
+    }
   | { readonly type: "invalid"; readonly reason: string }
   /** `couldBeRecord`: `--keep-blank-lines` would have written the line. */
   | { readonly type: "blank"; readonly couldBeRecord: boolean };
@@ -96,14 +102,13 @@ function lineParser(options: InputOptions): RecordReader["parse"] {
 function parseJson(line: Uint8Array, options: InputOptions): Parsed {
   if (isBlank(line)) return { type: "blank", couldBeRecord: false };
   try {
-    const { sourceTopic = "", ...record } = recordFromJson(line);
-    const partition = options.keepPartitions === true ? record.partition : options.partition;
-    const headers = [...record.headers, ...(options.header ?? [])];
-    return {
-      type: "record",
-      record: { ...record, headers, partition },
-      ...(sourceTopic && { sourceTopic }),
-    };
+    const { header: added, keepPartitions } = options;
+    const given = recordFromJson(line);
+    const { key, sourceTopic, timestamp, value } = given;
+    const partition = keepPartitions === true ? given.partition : options.partition;
+    const headers = added === undefined ? given.headers : [...given.headers, ...added];
+    const record = { key, value, headers, timestamp, partition };
+    return { type: "record", record, sourceTopic: sourceTopic || undefined };
   } catch (thrown) {
     if (thrown instanceof JsonRecordError) return { type: "invalid", reason: thrown.message };
     throw thrown;
@@ -122,7 +127,7 @@ async function* wholeOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<readon
     if (bytes > LIMITS.grpcMessageBytes) {
       throw new OttlaError("LIMIT_EXCEEDED", `it is longer than ${LIMITS.grpcMessageBytes} bytes`);
     }
-    chunks.push(chunk);
+    chunks.push(Buffer.from(chunk));
   }
   yield [Buffer.concat(chunks)];
 }
@@ -149,11 +154,36 @@ async function problemOf(file: string): Promise<string | undefined> {
   }
 }
 
-export async function openInput(file: string): Promise<Readable> {
-  if (file === STANDARD_INPUT) return process.stdin;
-  if (!(await stat(file)).isFIFO()) return createReadStream(file);
+/** A chunk is valid only until the next one is requested. */
+export interface Input extends AsyncIterable<Uint8Array> {
+  /** Ends a read that waits. A regular file has none. */
+  destroy?(): void;
+}
+
+export async function openInput(file: string): Promise<Input> {
+  if (file === STANDARD_INPUT) {
+    return fstatSync(STANDARD_INPUT_FD).isFile() ? chunksOf(file) : process.stdin;
+  }
+  const stats = await stat(file);
+  if (stats.isFile()) return chunksOf(file);
+  if (!stats.isFIFO()) return createReadStream(file);
   // A file stream cannot cancel its read of an idle pipe, which would block a stop.
   return new Socket({ fd: await promisify(open)(file, "r"), readable: true, writable: false });
+}
+
+/** Reads a regular file into one buffer, because new buffers would cause full garbage collections. */
+async function* chunksOf(file: string): AsyncGenerator<Uint8Array> {
+  const fd = file === STANDARD_INPUT ? STANDARD_INPUT_FD : await promisify(open)(file, "r");
+  const buffer = Buffer.allocUnsafeSlow(FILE_CHUNK_BYTES);
+  try {
+    for (;;) {
+      const { bytesRead } = await promisify(read)(fd, buffer, 0, buffer.length, null);
+      if (bytesRead === 0) return;
+      yield buffer.subarray(0, bytesRead);
+    }
+  } finally {
+    if (file !== STANDARD_INPUT) closeSync(fd);
+  }
 }
 
 export function placeOf(file: string, line: number | undefined): string {

@@ -1,13 +1,14 @@
 /** `ottla produce`: writes files or standard input as records. */
 
-import type { Readable } from "node:stream";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { Producer } from "../../client/index.ts";
+import type { CountedSends } from "../../client/producer/counted-sends.ts";
 import type { Compression } from "../../core/model/compression.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { pastTimeDoubt, refuseDoubts } from "../../core/model/write-doubts.ts";
 import { EXIT, exitCodeOf } from "../../main/exit-codes.ts";
+import { widenHeapGrowth } from "../../main/heap-growth.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import { integer, partitionNumber } from "../arguments.ts";
 import { type ClusterOptions, type OutputOptions, withCluster } from "../common.ts";
@@ -33,6 +34,7 @@ import {
 } from "./produce-deduplication.ts";
 import {
   checkFiles,
+  type Input,
   type InputOptions,
   type InputRecord,
   inputError,
@@ -66,8 +68,11 @@ const OF_ONE_RECORD: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "INVALID_RECORD",
   "INVALID_TIMESTAMP",
 ]);
-/** Maximum number of in-flight records. Reading pauses at this limit. */
-const PENDING_MAX = 50_000;
+/**
+ * Reading pauses at these limits of in-flight records. The bytes fit the producer's memory, so that no
+ * record times out waiting for it. A record that is in no batch yet costs a copy and a promise.
+ */
+const PENDING_MAX = { count: 50_000, bytes: 16 * 1024 * 1024, waitingCount: 1_000 } as const;
 const PAUSE_MS = 5;
 const METADATA_WAIT_MS = 15_000;
 /** Matches the SDK's `deliveryTimeoutMs`, so that a one-minute outage fails no record. */
@@ -174,6 +179,7 @@ async function produce(topic: string, files: readonly string[], command: Command
   await checkFiles(files);
   const reader = await withSchemas(plain, options, command);
   const { Producer } = await import("../../client/index.ts");
+  const { CountedSends } = await import("../../client/producer/counted-sends.ts");
   await using producer = new Producer({
     bootstrapServers: options.bootstrapServer,
     ...options.security,
@@ -184,12 +190,13 @@ async function produce(topic: string, files: readonly string[], command: Command
     deliveryTimeoutMs: options.timeoutMs,
     maxBlockMs: Math.min(METADATA_WAIT_MS, options.timeoutMs),
   });
+  using _growth = widenHeapGrowth();
   const isTyped = files.includes(STANDARD_INPUT) && process.stdin.isTTY === true;
   if (isTyped && process.stderr.isTTY) {
     const what = options.input === "whole" ? "the value" : "one record per line";
     note(`Writing to ${topic}. Type ${what}, and press Ctrl-D to finish.`);
   }
-  const run = new ProduceRun(producer, { topic, options, isTyped });
+  const run = new ProduceRun(producer, { topic, options, isTyped, CountedSends });
   onStopSignals({ onStop: () => run.interrupt() });
   await run.check(files, reader);
   for (const file of files) await run.read(file, reader);
@@ -219,21 +226,25 @@ interface RunPlan {
   readonly topic: string;
   readonly options: Options;
   readonly isTyped: boolean;
+  /** Imported on demand, like the rest of the SDK. */
+  readonly CountedSends: typeof CountedSends;
 }
 
 class ProduceRun {
   readonly #producer: Producer;
+  readonly #sends: CountedSends;
   readonly #topic: string;
   readonly #options: Options;
   readonly #progress: ProduceProgress | undefined;
-  readonly #timing: ReturnType<typeof timingOf>;
+  /** Undefined if the records are written at once. */
+  readonly #timing: ReturnType<typeof timingOf> | undefined;
   readonly #began = performance.now();
-  #acknowledged = 0;
-  #duplicates = 0;
+  /** A send's tag is the number of its line in all files together. */
+  readonly #files: { readonly file: string; readonly linesBefore: number }[] = [];
+  #linesBefore = 0;
   /** Invalid records count too, so that correcting one changes no other record's deduplication id. */
   #position = 0;
   #failed = 0;
-  #pending = 0;
   #sent = 0;
   #skipped = 0;
   #partitionsCount = Number.POSITIVE_INFINITY;
@@ -241,7 +252,7 @@ class ProduceRun {
   readonly #sources = new Set<string>();
   /** The kinds of error that were reported with `--acks 0`. */
   readonly #losses = new Set<ErrorCode>();
-  #input: Readable | undefined;
+  #input: Input | undefined;
   #stopped = false;
   #hasFile = false;
   /** A file was not read to its end. */
@@ -249,13 +260,15 @@ class ProduceRun {
   /** The error that ended the run before the end of the input. */
   #fatal: OttlaError | undefined;
 
-  constructor(producer: Producer, { isTyped, options, topic }: RunPlan) {
+  constructor(producer: Producer, { CountedSends, isTyped, options, topic }: RunPlan) {
     this.#producer = producer;
+    this.#sends = new CountedSends(producer, (error, tag) => this.#onFailed(error, tag));
     this.#topic = topic;
     this.#options = options;
-    this.#timing = timingOf(options);
+    const timing = timingOf(options);
+    this.#timing = Object.values(timing).some((each) => each !== undefined) ? timing : undefined;
     this.#progress = ProduceProgress.onTerminal(
-      () => ({ acknowledged: this.#acknowledged, failed: this.#failed }),
+      () => ({ acknowledged: this.#sends.acknowledgedCount, failed: this.#failed }),
       isTyped,
     );
     if (options.acks === "0")
@@ -267,7 +280,7 @@ class ProduceRun {
   /** Stops reading. Records that were already read are still sent. */
   stop(): void {
     this.#stopped = true;
-    this.#input?.destroy();
+    this.#input?.destroy?.();
   }
 
   /** Like `stop`, but for a signal: does not wait until `--timeout-ms` for an unreachable cluster. */
@@ -315,17 +328,20 @@ class ProduceRun {
   async read(file: string, reader: RecordReader): Promise<void> {
     let line = 0;
     this.#hasFile ||= file !== STANDARD_INPUT;
+    this.#files.push({ file, linesBefore: this.#linesBefore });
     try {
       if (!this.#stopped) this.#input = await openInput(file);
       if (this.#stopped || this.#input === undefined) return this.#unsent(file, 1);
       for await (const pieces of reader.split(this.#input)) {
-        for (const piece of pieces) {
-          for (const one of this.#options.input === "json" ? recordLines(piece) : [piece]) {
+        // In an async function, `for...of` allocates for each item.
+        for (let at = 0; at < pieces.length; at++, line++) {
+          const piece = pieces[at] as Uint8Array;
+          const listed = this.#options.input === "json" ? recordLines(piece) : undefined;
+          for (let index = 0; index < (listed?.length ?? 1); index++) {
             if (this.#mustWait()) await this.#wait();
             if (this.#stopped) return this.#unsent(file, line + 1);
-            this.#take(reader.parse(one), file, line + 1);
+            this.#take(reader.parse(listed?.[index] ?? piece), file, line + 1);
           }
-          line++;
         }
       }
       if (line === 0 && file !== STANDARD_INPUT) this.#note(`${printable(file)} is empty`);
@@ -334,12 +350,14 @@ class ProduceRun {
       // records.
       if (this.#stopped) this.#unsent(file, line + 1);
       else this.#abort(inputError(thrown, this.#place(file, line + 1)));
+    } finally {
+      this.#linesBefore += line + 1;
     }
   }
 
   /** Waits for every outcome and prints the summary. */
   async finish(): Promise<number> {
-    while (this.#pending > 0) {
+    while (this.#sends.pendingCount > 0) {
       // Each record's own outcome is counted, and the summary is printed in any case.
       await this.#producer.flush().catch(() => undefined);
       await pause(0);
@@ -349,9 +367,11 @@ class ProduceRun {
     this.#progress?.end();
     const seconds = Math.round(performance.now() - this.#began) / 1000;
     const duplicates =
-      this.#options.deduplicationId === undefined ? {} : { duplicates: this.#duplicates };
+      this.#options.deduplicationId === undefined
+        ? {}
+        : { duplicates: this.#sends.duplicatesCount };
     const summary = {
-      acknowledged: this.#acknowledged,
+      acknowledged: this.#sends.acknowledgedCount,
       ...duplicates,
       failed: this.#failed,
       seconds,
@@ -367,10 +387,16 @@ class ProduceRun {
     if (this.#fatal !== undefined) note(formatError(this.#fatal).text);
     const isDone = this.#failed === 0 && this.#losses.size === 0 && !this.#isIncomplete;
     if (isDone) return EXIT.DONE;
-    if (this.#hasFile && this.#acknowledged > 0 && this.#options.deduplicationId === undefined) {
-      note(`running this again writes its ${count(this.#acknowledged, "record")} a second time`);
+    if (
+      this.#hasFile &&
+      this.#sends.acknowledgedCount > 0 &&
+      this.#options.deduplicationId === undefined
+    ) {
+      note(
+        `running this again writes its ${count(this.#sends.acknowledgedCount, "record")} a second time`,
+      );
     }
-    const nothing = this.#acknowledged === 0 && this.#fatal !== undefined;
+    const nothing = this.#sends.acknowledgedCount === 0 && this.#fatal !== undefined;
     return nothing ? exitCodeOf((this.#fatal as OttlaError).code) : EXIT.RECORDS_FAILED;
   }
 
@@ -400,21 +426,21 @@ class ProduceRun {
       return;
     }
     this.#sent++;
-    this.#pending++;
+    const { headers, key, partition, timestamp, value } = record;
+    const plain = { topic: this.#topic, key, value, headers, timestamp, partition };
     const deduplication = deduplicationOf(this.#options, this.#position);
-    this.#producer.send({ topic: this.#topic, ...record, ...this.#timing, ...deduplication }).then(
-      ({ duplicate }) => {
-        if (duplicate === true) this.#duplicates++;
-        this.#pending--;
-        this.#acknowledged++;
-      },
-      (thrown: unknown) => {
-        this.#pending--;
-        const error = toOttlaError(thrown);
-        if (!OF_ONE_RECORD.has(error.code)) this.#abort(error);
-        else this.#fails(`${this.#place(file, line)}: ${error.message} (${error.code})`);
-      },
-    );
+    const isPlain = (this.#timing ?? deduplication) === undefined;
+    const sent = isPlain ? plain : { ...plain, ...this.#timing, ...deduplication };
+    this.#sends.send(sent, this.#linesBefore + line);
+  }
+
+  #onFailed(error: OttlaError, tag: number): void {
+    const from = this.#files.findLast(({ linesBefore }) => linesBefore < tag);
+    if (from === undefined || !OF_ONE_RECORD.has(error.code)) this.#abort(error);
+    else {
+      const place = this.#place(from.file, tag - from.linesBefore);
+      this.#fails(`${place}: ${error.message} (${error.code})`);
+    }
   }
 
   #place(file: string, line: number): string {
@@ -456,7 +482,13 @@ class ProduceRun {
   }
 
   #mustWait(): boolean {
-    return this.#pending >= PENDING_MAX || this.#sent >= this.#due();
+    const { pendingBytes, pendingCount, waitingCount } = this.#sends;
+    return (
+      pendingCount >= PENDING_MAX.count ||
+      pendingBytes >= PENDING_MAX.bytes ||
+      waitingCount >= PENDING_MAX.waitingCount ||
+      this.#sent >= this.#due()
+    );
   }
 
   /** How many records `--rate` allows up to this moment. */

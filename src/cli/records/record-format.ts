@@ -1,5 +1,6 @@
 /** `--format` of `ottla consume`: text with tokens, compiled once. */
 import { UsageError } from "../output.ts";
+import type { PrintBuffer } from "./print-buffer.ts";
 import { terminalText } from "./terminal-text.ts";
 
 /** A key or value as JSON text, with its schema's id or GUID; or why it cannot be decoded. */
@@ -19,6 +20,8 @@ export interface PrintableRecord {
   /** Set by `--decode`. */
   readonly decoded?: { readonly key: Decoding | undefined; readonly value: Decoding | undefined };
 }
+
+export type RecordFormat = (record: PrintableRecord, output: PrintBuffer) => void;
 
 type Token = (record: PrintableRecord) => Uint8Array | string;
 
@@ -67,7 +70,7 @@ function headerToken(name: string): Token {
 export function compileFormat(
   format: string,
   { forTerminal = false }: { readonly forTerminal?: boolean } = {},
-): (record: PrintableRecord) => Uint8Array {
+): RecordFormat {
   const parts: (Uint8Array | Token)[] = [];
   let literal = "";
   for (let index = 0; index < format.length; index++) {
@@ -103,13 +106,10 @@ export function compileFormat(
     } else literal += character;
   }
   parts.push(Buffer.from(literal));
-  return (record) =>
-    Buffer.concat(
-      parts.map((part) => {
-        const bytes = typeof part === "function" ? part(record) : part;
-        return typeof bytes === "string" ? Buffer.from(bytes) : bytes;
-      }),
-    );
+  const printed = parts.filter((part) => typeof part === "function" || part.length > 0);
+  return (record, output) => {
+    for (const part of printed) output.add(typeof part === "function" ? part(record) : part);
+  };
 }
 
 function escaping(token: Token): Token {

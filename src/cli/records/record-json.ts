@@ -36,8 +36,14 @@ export function recordToJsonText(record: PrintableRecord): string {
 
 function textOrBase64(bytes: Uint8Array | null): JsonBytes {
   if (bytes === null) return null;
-  const buffer = bufferOf(bytes);
-  return isUtf8(buffer) ? buffer.toString() : { base64: buffer.toString("base64") };
+  return textOf(bytes) ?? { base64: bufferOf(bytes).toString("base64") };
+}
+
+/** Returns undefined for bytes that are not UTF-8. */
+function textOf(bytes: Uint8Array): string | undefined {
+  const text = bufferOf(bytes).toString();
+  // Every invalid sequence becomes a replacement character, which is rare in valid text.
+  return text.includes("\ufffd") && !isUtf8(bytes) ? undefined : text;
 }
 
 export interface JsonRecord {
@@ -47,7 +53,7 @@ export interface JsonRecord {
   readonly timestamp: number | undefined;
   readonly partition: number | undefined;
   /** The topic from which the record was dumped. */
-  readonly sourceTopic?: string;
+  readonly sourceTopic: string | undefined;
 }
 
 /** A line that is not a record. The message names the field and what is allowed. */
@@ -63,6 +69,8 @@ const PARTITION_MAX = 2_147_483_647;
 
 /** The records of a line: one, or those of a list or of a page of the HTTP API. */
 export function recordLines(line: Uint8Array): readonly Uint8Array[] {
+  // Most lines are settled by their first bytes: an object whose first name is not "records".
+  if (line[0] === 0x7b && line[1] === 0x22 && line[2] !== 0x72) return [line];
   const start = Buffer.from(line.subarray(0, LIST_START_BYTES)).toString();
   if (!/^\s*(?:\[|\{\s*"records")/.test(start)) return [line];
   try {
@@ -83,17 +91,25 @@ export function recordFromJson(line: Uint8Array): JsonRecord {
   if (!isObject(json)) throw invalid("the line", json, "one JSON object");
   const object = withOwnFields(json);
   checkFields(object);
-  const payload = (field: "key" | "value", given: unknown): Uint8Array | null => {
-    const encoding = object[`${field}Encoding`];
+  const payload = (field: string, given: unknown, encoding: unknown): Uint8Array | null => {
     const isJson = encoding === undefined ? isJsonValue(given) : encoding === "json";
     // The text is cut out of the line, because `JSON.parse` rounds numbers and reorders keys.
     const written = isJson && given !== null ? memberOf(partsOf(text), field) : undefined;
     return written === undefined ? bytesOf(field, given, encoding) : Buffer.from(written);
   };
-  const { headers, key = null, partition, timestamp, topic, value } = object;
+  const {
+    headers,
+    key = null,
+    keyEncoding,
+    partition,
+    timestamp,
+    topic,
+    value,
+    valueEncoding,
+  } = object;
   return {
-    key: payload("key", key),
-    value: payload("value", value),
+    key: payload("key", key, keyEncoding),
+    value: payload("value", value, valueEncoding),
     headers: headersOf(headers ?? []),
     // A record without a timestamp is printed with -1.
     timestamp:
@@ -101,7 +117,7 @@ export function recordFromJson(line: Uint8Array): JsonRecord {
         ? undefined
         : countOf("timestamp", timestamp, Number.MAX_SAFE_INTEGER, ", or an ISO-8601 time"),
     partition: countOf("partition", partition, PARTITION_MAX),
-    ...(typeof topic === "string" ? { sourceTopic: topic } : {}),
+    sourceTopic: typeof topic === "string" ? topic : undefined,
   };
 }
 
@@ -126,8 +142,8 @@ function checkFields(object: Readonly<Record<string, unknown>>): void {
 }
 
 function parse(line: Uint8Array): { readonly json: unknown; readonly text: string } {
-  if (!isUtf8(line)) throw new JsonRecordError("not valid UTF-8; save the file as UTF-8");
-  const text = bufferOf(line).toString();
+  const text = textOf(line);
+  if (text === undefined) throw new JsonRecordError("not valid UTF-8; save the file as UTF-8");
   try {
     return { json: JSON.parse(text), text };
   } catch (thrown) {
@@ -165,8 +181,8 @@ function base64Of(field: string, base64: string): Uint8Array {
 
 /** UTF-8 has no encoding for half of a surrogate pair. */
 function wellFormed(field: string, text: string): string {
-  if (/\p{Cs}/u.test(text)) throw invalid(field, text, "text without unpaired surrogates");
-  return text;
+  if (text.isWellFormed()) return text;
+  throw invalid(field, text, "text without unpaired surrogates");
 }
 
 function headersOf(json: unknown): JsonRecord["headers"] {

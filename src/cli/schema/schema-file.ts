@@ -36,7 +36,7 @@ async function readText(file: string): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of asUtf8(await openInput(file))) {
-    chunks.push(chunk);
+    chunks.push(Buffer.from(chunk));
     bytes += chunk.length;
     if (bytes > SCHEMA_LIMITS.schemaBytes) {
       throw new Error(`it is longer than ${SCHEMA_LIMITS.schemaBytes} bytes`);

@@ -29,12 +29,15 @@ describe("linesOf", () => {
         async (lines, cuts) => {
           const bytes = Buffer.from(`${lines.join("\n")}\n`);
           async function* pieces(): AsyncGenerator<Uint8Array> {
+            // A file is read into one buffer.
+            const reused = Buffer.alloc(bytes.length);
             let from = 0;
-            for (const cut of cuts) {
-              yield bytes.subarray(from, from + cut);
+            for (const cut of [...cuts, bytes.length]) {
+              const chunk = bytes.subarray(from, from + cut);
+              reused.fill("!").set(chunk);
+              yield reused.subarray(0, chunk.length);
               from += cut;
             }
-            yield bytes.subarray(from);
           }
           expect(await read(pieces())).toEqual(lines);
         },
@@ -70,6 +73,16 @@ describe("recordOf", () => {
     expect(parts("k=>v", "=>")).toEqual(["k", "v"]);
     expect(parts(":v", ":")).toEqual(["", "v"]);
     expect(parts("novalue", ":")).toBeUndefined();
+  });
+
+  it("finds a separator where Buffer.indexOf does", async () => {
+    const property = fc.property(
+      fc.stringMatching(/^[ab]{0,8}$/),
+      fc.stringMatching(/^[ab]{1,3}$/),
+      (line, separator) =>
+        (parts(line, separator)?.[0]?.length ?? -1) === bytes(line).indexOf(separator),
+    );
+    await fc.assert(property, { seed: 1 });
   });
 
   it("makes a tombstone of the null value only", () => {

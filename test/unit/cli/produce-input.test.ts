@@ -91,7 +91,7 @@ describe("JSON", () => {
   it("reads back every record that consume prints", async () => {
     const bytes = fc.option(
       fc
-        .oneof(fc.uint8Array(), fc.string({ unit: "binary" }), fc.constant("\ufeffa"))
+        .oneof(fc.uint8Array(), fc.string({ unit: "binary" }), fc.constantFrom("\ufeffa", "\ufffd"))
         .map((each) => Buffer.from(each)),
     );
     const records = fc.record({

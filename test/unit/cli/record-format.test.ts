@@ -1,5 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { compileFormat, type PrintableRecord } from "../../../src/cli/records/record-format.ts";
+import { PrintBuffer } from "../../../src/cli/records/print-buffer.ts";
+import {
+  compileFormat,
+  type PrintableRecord,
+  type RecordFormat,
+} from "../../../src/cli/records/record-format.ts";
 import { recordToJson } from "../../../src/cli/records/record-json.ts";
 import { terminalJson } from "../../../src/cli/records/terminal-text.ts";
 
@@ -13,8 +18,14 @@ const record: PrintableRecord = {
   headers: [],
 };
 
+function bytesOf(print: RecordFormat, of: PrintableRecord): Buffer {
+  const output = new PrintBuffer();
+  print(of, output);
+  return Buffer.from(output.head(output.length));
+}
+
 function format(text: string, of: PrintableRecord = record): string {
-  return Buffer.from(compileFormat(text)(of)).toString("utf8");
+  return bytesOf(compileFormat(text), of).toString("utf8");
 }
 
 describe("compileFormat", () => {
@@ -29,7 +40,7 @@ describe("compileFormat", () => {
 
   it("keeps bytes that are no text", () => {
     const value = Uint8Array.of(0, 255, 128);
-    expect([...compileFormat("%v\\0")({ ...record, value })]).toEqual([0, 255, 128, 0]);
+    expect([...bytesOf(compileFormat("%v\\0"), { ...record, value })]).toEqual([0, 255, 128, 0]);
   });
 
   it("prints headers, sizes and the ISO time", () => {
@@ -48,7 +59,7 @@ describe("compileFormat", () => {
 
   it("escapes record bytes for a terminal, but not the format's own text", () => {
     const print = compileFormat("\x1b[1m%k %h %v\\n", { forTerminal: true });
-    const printed = print({
+    const printed = bytesOf(print, {
       ...record,
       key: Buffer.from("\x1b[2J\r\u009b"),
       headers: [{ key: "\x07", value: null }],

@@ -60,7 +60,7 @@ beforeAll(async () => {
   const { bootstrapServers } = cluster;
   environment = { OTTLA_BOOTSTRAP_SERVERS: bootstrapServers.join(",") };
   await using admin = new Admin({ bootstrapServers });
-  const names = ["new-orders", ...COMPRESSIONS.map((name) => `codec-${name}`)];
+  const names = ["new-orders", "first-records", ...COMPRESSIONS.map((name) => `codec-${name}`)];
   await admin.createTopics(names.map((name) => ({ name, partitions: 1 })));
   for (const compression of COMPRESSIONS) {
     await using producer = new Producer({ bootstrapServers, compressionType: compression });
@@ -242,9 +242,9 @@ describe("an application with the package", () => {
         .then(() => producer.close())`;
     const files = (await output([process.execPath, "--eval", script])).split("\n");
     expect(files.filter((file) => !file.includes("ottla/dist/cjs/"))).toEqual([]);
-    expect(files.length).toBeLessThanOrEqual(3);
+    expect(files.length).toBeLessThanOrEqual(4);
     expect(files.map((file) => readFileSync(file, "latin1")).join("").length).toBeLessThan(
-      2_000_000,
+      1_200_000,
     );
   });
 

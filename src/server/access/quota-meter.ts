@@ -101,7 +101,7 @@ export class QuotaMeter {
     return { done, finish: () => pending.finish() };
   }
 
-  /** After each response, the stream waits until the caller is within its quota. */
+  /** At its start and after each response, the stream waits until the caller is within its quota. */
   openFetch(
     caller: Caller,
     sink: FetchSink,
@@ -120,10 +120,22 @@ export class QuotaMeter {
       const waitMs = this.record(caller, "consumer_byte_rate", bytesOf(fetched));
       return waitMs === 0 ? sink(fetched) : Promise.resolve(sink(fetched)).then(wait);
     });
+    // Otherwise a client that opens a stream for each response would never wait.
+    let withheldBytes = this.record(caller, "consumer_byte_rate", 0) > 0 ? 0 : undefined;
+    const credit = (bytes: number): void => {
+      if (withheldBytes === undefined) stream.credit(bytes);
+      else withheldBytes += bytes;
+    };
+    if (withheldBytes !== undefined) {
+      void wait().then(() => {
+        if (!isClosed) stream.credit(withheldBytes ?? 0);
+        withheldBytes = undefined;
+      });
+    }
     return {
       start: (partition) => stream.start(partition),
       stop: (handle) => stream.stop(handle),
-      credit: (bytes) => stream.credit(bytes),
+      credit,
       revoke: (refusalOf) => stream.revoke(refusalOf),
       close: () => {
         isClosed = true;

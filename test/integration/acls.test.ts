@@ -103,6 +103,20 @@ test("reading needs Read, and a revocation ends an event stream", async () => {
   expect(await text(stream)).toMatch(/event: failure\n.*TOPIC_AUTHORIZATION_FAILED/);
 });
 
+test("what a page has fetched serves neither another user, nor its own after a revocation", async () => {
+  const records = "/api/v1/topics/t/records";
+  await call("ann", `POST ${records}`, Array(9).fill({ value: "v", partition: 0 }));
+  await admin.createUser("eve", PASSWORD);
+  await admin.createAcls([aclOf("eve", "describe topic t")]);
+  await grant("eve", "read topic t", `GET ${records}`);
+  const { cursor } = JSON.parse((await call("eve", `GET ${records}?partition=0&limit=2`)).text);
+  const next = `GET ${records}?limit=2&cursor=${cursor}`;
+  expect((await call("ann", next)).status).toBe(403);
+  await admin.deleteAcls([{ principal: "User:eve", operation: "read" }]);
+  await metadataApplied(cluster);
+  expect((await call("eve", next)).status).toBe(403);
+});
+
 test("a write without Write is refused with acks=0 too, and learns no rule of the topic", async () => {
   await admin.createUser("dan", PASSWORD);
   await grant("dan", "describe topic t", "GET /api/v1/topics/t");

@@ -47,7 +47,12 @@ async function sendRecords(
     start: { type: "offset", offset },
     isolation: "read_committed",
   };
-  const page = await readPage(gateway, { ...request, order: "oldest", limit: PAGE_COUNT });
+  const page = await readPage(gateway, {
+    ...request,
+    order: "oldest",
+    limit: PAGE_COUNT,
+    maxBytes,
+  });
   if (page.unavailablePartitions.length > 0) {
     throw new OttlaError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader; try again`);
   }

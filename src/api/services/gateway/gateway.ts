@@ -31,8 +31,9 @@ import { Filters } from "./filters/filters.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { localStream } from "./local-stream.ts";
 import { peerRefusal } from "./peer-refusal.ts";
-import { batchSlicer } from "./read/batch-slices.ts";
+import { batchSlicer, type SlicerOptions } from "./read/batch-slices.ts";
 import { LastInflated } from "./read/last-inflated.ts";
+import { LeaderClient } from "./read/leader-client.ts";
 import { ReadMemory } from "./read/read-memory.ts";
 import { FETCH_SIZES, type SourceOptions } from "./read/source-options.ts";
 import { recordRefusal, type UnbatchedRecord } from "./record-refusal.ts";
@@ -89,6 +90,14 @@ export class Gateway {
     return this.#pool.use(keyOf("local admin", caller), create, work);
   }
 
+  withLeaders<Result>(
+    caller: Caller,
+    work: (leaders: LeaderClient) => Promise<Result>,
+  ): Promise<Result> {
+    const create = () => new LeaderClient(this.#clientOptions(caller));
+    return this.#pool.use(keyOf("leaders", caller), create, work);
+  }
+
   withProducer<Result>(
     caller: Caller,
     acks: Acks,
@@ -125,20 +134,27 @@ export class Gateway {
   }
 
   /** A consumer has a position, so it is not shared. The caller must close it. */
-  newConsumer(
-    { caller, owner, share }: SourceOptions,
-    options: Omit<ConsumerOptions, "bootstrapServers">,
-  ): Consumer {
+  newConsumer(source: SourceOptions, options: Omit<ConsumerOptions, "bootstrapServers">): Consumer {
+    const { caller, share } = source;
     // Batches that the consumer drops unopened are not reported, and its credit bounds the rest.
     const onFetched = (bytes: number): void =>
       share.set("fetched", Math.min(share.held("fetched"), FETCH_SIZES.prefetchBytes) + bytes);
     const connect = (address: PeerAddress) => this.#connect(caller, address, onFetched);
-    const slicer = batchSlicer({ ports: this.ports, share, owner: owner.caller, last: this.#last });
+    const slicer = batchSlicer(this.slicerOptions(source));
     const { environment, ...common } = this.#clientOptions(caller);
     // What a caller's consumer warns of is no warning of the broker's process.
     const diagnostics = { ...systemDiagnostics, warn: () => undefined };
     const own = { ...environment, diagnostics, slicer, transport: { connect } };
     return new Consumer({ ...options, ...common, environment: own });
+  }
+
+  slicerOptions({ owner, share }: SourceOptions): SlicerOptions {
+    return { ports: this.ports, share, owner: owner.caller, last: this.#last };
+  }
+
+  /** By this broker's metadata. Nothing is audited. */
+  mayRead(caller: Caller, topic: string): boolean {
+    return this.#options.broker.as(caller).allows("read", "topic", topic);
   }
 
   /**
@@ -259,6 +275,7 @@ export class Gateway {
     this.#pool.close();
     this.filters.close();
     this.#last.clear();
+    this.memory.kept.clear();
   }
 
   #clientOptions(caller: Caller, route = (address: PeerAddress) => address): ClientOptions {
@@ -307,7 +324,7 @@ export class Gateway {
 }
 
 /** Access rules, quotas and audit lines depend on each of these parts, so callers share only if all match. */
-function keyOf(kind: string, caller: Caller): string {
+export function keyOf(kind: string, caller: Caller): string {
   const { clientId, host, protocol, subject } = caller;
   return JSON.stringify([kind, subject, protocol, host, clientId]) + identityKey(caller);
 }

@@ -6,7 +6,7 @@ export const RECORD_BYTES = 100;
 export const HEADER_BYTES = 150;
 
 export const GATEWAY_LIMITS = {
-  /** Pooled producers and admin clients. */
+  /** Pooled producers, admin clients and clients of reads. */
   clientsCount: 256,
   clientIdleMs: 60_000,
   /** How long a record may take to be acknowledged, including retries. */
@@ -17,7 +17,7 @@ export const GATEWAY_LIMITS = {
   partitionsCount: 1_000,
   /** A page ends with the record that takes it to this size. */
   pageBytes: 4 * MIB,
-  /** Records that one read holds while it merges partitions. */
+  /** The next records that one read holds while it merges partitions. */
   readMemoryBytes: 32 * MIB,
   /** Headers of a record that is read. */
   headersCount: 100_000,
@@ -27,6 +27,13 @@ export const GATEWAY_LIMITS = {
   readersMostBytes: 192 * MIB,
   /** A reader that holds no more than this never waits, and is never refused. */
   smallReaderBytes: MIB / 2,
+  /** A read keeps this much of its fetched batches, even if the readers hold half of their limit. */
+  leastKeptBytes: 8 * MIB,
+  /** How long the rest of a page's batches waits for the next page, and for how many reads. */
+  keptMs: 10_000,
+  keptCount: 1_000,
+  /** Older batches are fetched again, because nothing tells a reader what compaction has removed. */
+  keptAgeMs: 60_000,
   memoryWaitMs: 30_000,
   /** A client is stalled once it is this far behind the least speed. */
   stalledMs: 2_000,
@@ -39,6 +46,8 @@ export const GATEWAY_LIMITS = {
   scanMs: 3_000,
   /** How long a read searches backwards for the start of `last`. */
   lastMs: 20_000,
+  /** The records that a filter gets at once. Copying them to its process blocks the event loop. */
+  chunkBytes: MIB / 2,
   /** The CPU time that a filter may take for one chunk of records. */
   filterMs: 2_000,
   filterHeapMb: 256,

@@ -13,3 +13,19 @@ export function bytesOf({ headers, key, value }: RawRecord): number {
 export function totalBytesOf(records: readonly RawRecord[]): number {
   return records.reduce((sum, record) => sum + bytesOf(record), 0);
 }
+
+/** A record shares the memory of its whole batch, which keeping it would keep alive. */
+export function copyOf(record: RawRecord): RawRecord {
+  const copy = (bytes: Buffer | null) => bytes && Buffer.from(bytes);
+  const { offset, partition, timestamp, topic } = record;
+  const headers = record.headers.map(({ key, value }) => ({ key, value: copy(value) }));
+  return {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key: copy(record.key),
+    value: copy(record.value),
+    headers,
+  };
+}

@@ -5,7 +5,7 @@ import type { Admin, GroupListing } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { isApplication } from "../../../../streams/runtime/admin/application-list.ts";
 import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
-import { readRanges } from "../../../services/gateway/read/ranges.ts";
+import { firstTimestamps } from "../../../services/gateway/read/first-timestamps.ts";
 import {
   deletionLoss,
   groupRevision,
@@ -240,22 +240,18 @@ async function oldestUnread(
       // A share group finishes records in any order, so its oldest one is at the start offset.
       const next = isShared ? (currentOffset ?? 0) : to - lag;
       const from = Math.max(next, logStartOffset ?? 0);
-      return from < to
-        ? [{ topic, partition, from, to, keep: "oldest", count: 1, bytes: 0 } as const]
-        : [];
+      return from < to ? [{ topic, partition, from, to }] : [];
     },
   );
   if (ranges.length === 0) return new Map();
   const patience = { clock: gateway.ports.clock, patienceMs: PATIENCE_MS };
-  const reads = await gateway.memory.use(client, async (share) => {
+  return await gateway.memory.use(client, async (share) => {
     const options = { caller, owner, share, signal, isolation: "read_uncommitted" } as const;
     const source = new BatchSource(gateway, options);
     // The group is worth showing without these times.
     return await gateway
-      .boundedRead(() => readRanges(source, ranges, patience))
-      .catch(() => [])
+      .boundedRead(() => firstTimestamps(source, ranges, patience))
+      .catch(() => new Map<string, number>())
       .finally(() => source.close());
   });
-  const firsts = reads.flatMap(({ records }) => records).filter(({ timestamp }) => timestamp >= 0);
-  return new Map(firsts.map((record) => [keyOf(record), record.timestamp]));
 }

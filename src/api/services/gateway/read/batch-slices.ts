@@ -1,5 +1,5 @@
 /**
- * Opens fetched batches for the gateway's consumers, in slices that are quick to decode. One stored
+ * Opens fetched batches for the gateway's readers, in slices that are quick to decode. One stored
  * batch can inflate to 64 MiB and hold nine million records, so a reader keeps only a part of it.
  */
 
@@ -7,15 +7,21 @@ import type { BatchSlice, BatchSlicer, SliceRequest } from "../../../../client/c
 import { Reader } from "../../../../core/base/varint.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import { compressionOf, recordsSection } from "../../../../core/record/batch.ts";
+import {
+  type BatchHeader,
+  compressionOf,
+  lastOffset,
+  recordsSection,
+} from "../../../../core/record/batch.ts";
 import { RecordCursor } from "../../../../core/record/record-cursor.ts";
 import type { Ports } from "../../../../ports/ports.ts";
 import { runInTurns } from "../../../../server/concurrency/in-turns.ts";
 import { GATEWAY_LIMITS, HEADER_BYTES, RECORD_BYTES } from "../limits.ts";
+import type { Order } from "./cursor.ts";
 import type { LastInflated } from "./last-inflated.ts";
 import type { ReadShare } from "./read-memory.ts";
 
-/** The memory of a slice once it is decoded. A larger record is a slice of its own. */
+/** The memory of a slice of a consumer once it is decoded. */
 const SLICE_BYTES = 256 * 1024;
 /** What a reader keeps of an inflated batch. It inflates the batch again for the next part. */
 const PART_BYTES = LIMITS.smallBatchBytes;
@@ -30,12 +36,20 @@ export interface SlicerOptions {
   readonly last: LastInflated;
 }
 
+export interface WeighedSlice extends BatchSlice {
+  /** Its memory once it is decoded. */
+  readonly bytes: number;
+}
+
+type PartRequest = Omit<SliceRequest, "fromOffset">;
+
 /** Whole records of a batch. */
 interface Part {
   readonly section: Uint8Array;
   readonly recordsCount: number;
+  /** In the order of the read. */
   readonly isLast: boolean;
-  /** Where the next part begins. */
+  /** Where the next part begins, or backwards where it ends. */
   readonly nextOffset: number;
 }
 
@@ -49,8 +63,9 @@ export function batchSlicer(options: SlicerOptions): BatchSlicer {
     try {
       for (let from = request.fromOffset; ;) {
         share.isBusy = true;
-        const part = await parts.from(from);
-        for (const slice of slicesOf(request, part)) {
+        share.set("batch", batch.bytes.length);
+        const part = await parts.at(from, "oldest");
+        for (const slice of slicesOf(request, part, SLICE_BYTES)) {
           share.isBusy = true;
           if (!share.tryAdd("records", slice.bytes))
             await share.add("records", slice.bytes, signal);
@@ -67,30 +82,34 @@ export function batchSlicer(options: SlicerOptions): BatchSlicer {
   };
 }
 
-class Parts {
+export class Parts {
   readonly #options: SlicerOptions;
-  readonly #request: SliceRequest;
+  readonly #request: PartRequest;
   /** The compressed size, until the inflated one is known. */
   #sizeBytes: number;
 
-  constructor(options: SlicerOptions, request: SliceRequest) {
+  constructor(options: SlicerOptions, request: PartRequest) {
     this.#options = options;
     this.#request = request;
     this.#sizeBytes = request.batch.bytes.length;
   }
 
-  /** The part that begins at `offset`. It replaces the previous one in the reader's share. */
-  async from(offset: number): Promise<Part> {
+  /** The part that begins at `offset`, or backwards ends there. An inflated one is added to the reader's share. */
+  async at(offset: number, order: Order): Promise<Part> {
     const { last, owner, ports, share } = this.#options;
     const { codecs, memory } = ports;
     const { batch, signal } = this.#request;
     const { bytes, header } = batch;
     const compression = compressionOf(header) ?? "none";
+    const isForward = order === "oldest";
+    const isAtEdge = isForward ? offset <= header.baseOffset : offset > lastOffset(header);
     const cut = (section: Uint8Array, mostBytes: number): Part | Promise<Part> =>
-      section.length <= mostBytes && offset <= header.baseOffset
+      section.length <= mostBytes && isAtEdge
         ? { section, recordsCount: header.recordsCount, isLast: true, nextOffset: -1 }
-        : runInTurns(ports, partOf(new RecordCursor(header, section), offset, mostBytes));
-    share.set("batch", bytes.length);
+        : runInTurns(
+            ports,
+            (isForward ? partFrom : partBefore)(header, section, offset, mostBytes),
+          );
     if (compression === "none") return await cut(recordsSection(batch), bytes.length);
     for (let grantedBytes = 0; ;) {
       const inflate = async (maxBytes: number): Promise<Part | number> => {
@@ -103,7 +122,8 @@ class Parts {
         const part = await cut(inflated, PART_BYTES);
         const { length } = part.section;
         if (length > grantedBytes && !share.tryAdd("batch", length)) return length;
-        return length === inflated.length ? part : { ...part, section: part.section.slice() };
+        if (length === inflated.length) return part;
+        return { ...part, section: new Uint8Array(part.section) };
       };
       const sizeBytes = last.find(bytes)?.length ?? this.#sizeBytes;
       const result = await memory.inflate(sizeBytes, inflate, { owner, signal });
@@ -116,11 +136,13 @@ class Parts {
 }
 
 /** The records from `offset` on that fit `mostBytes`, and at least one if there is any. */
-function* partOf(
-  cursor: RecordCursor,
+function* partFrom(
+  header: BatchHeader,
+  whole: Uint8Array,
   offset: number,
   mostBytes: number,
 ): Generator<undefined, Part> {
+  const cursor = new RecordCursor(header, whole);
   let [start, end, recordsCount, isLast] = [0, 0, 0, true];
   for (let steps = 1; cursor.next(); steps++) {
     if (steps % STEP_COUNT === 0) yield;
@@ -136,11 +158,36 @@ function* partOf(
   return { section, recordsCount, isLast, nextOffset: cursor.offset };
 }
 
-/** Yields at least one slice. Throws CORRUPT_MESSAGE or MESSAGE_TOO_LARGE. */
-function* slicesOf(
-  request: SliceRequest,
+/** The last records below `offset` that fit `mostBytes`, and at least one if there is any. */
+function* partBefore(
+  header: BatchHeader,
+  whole: Uint8Array,
+  offset: number,
+  mostBytes: number,
+): Generator<undefined, Part> {
+  const [first, last] = [new RecordCursor(header, whole), new RecordCursor(header, whole)];
+  let [end, recordsCount] = [0, 0];
+  first.next();
+  for (let steps = 1; last.next() && last.offset < offset; steps++) {
+    if (steps % STEP_COUNT === 0) yield;
+    end = last.end;
+    for (recordsCount++; recordsCount > 1 && end - first.start > mostBytes; recordsCount--) {
+      first.next();
+    }
+  }
+  const section = whole.subarray(first.start, end);
+  return { section, recordsCount, isLast: first.start === 0, nextOffset: first.offset };
+}
+
+/**
+ * Yields at least one slice, oldest first. A record above `mostBytes` is a slice of its own. Throws
+ * CORRUPT_MESSAGE or MESSAGE_TOO_LARGE.
+ */
+export function* slicesOf(
+  request: PartRequest,
   part: Part,
-): Generator<BatchSlice & { readonly bytes: number }> {
+  mostBytes: number,
+): Generator<WeighedSlice> {
   const whole = request.batch.header;
   const cursor = new RecordCursor({ ...whole, recordsCount: part.recordsCount }, part.section);
   const reader = new Reader(part.section);
@@ -154,7 +201,7 @@ function* slicesOf(
     const headersCount = headersCountOf(cursor, reader);
     const sizeBytes = cursor.end - cursor.start;
     const weight = RECORD_BYTES + sizeBytes + headersCount * HEADER_BYTES;
-    if (recordsCount > 0 && bytes + weight > SLICE_BYTES) {
+    if (recordsCount > 0 && bytes + weight > mostBytes) {
       yield slice(false);
       [start, recordsCount, bytes] = [end, 0, 0];
     }
@@ -180,7 +227,7 @@ function headersCountOf(cursor: RecordCursor, reader: Reader): number {
   }
 }
 
-function tooLarge({ partition, topic }: SliceRequest, offset: number, size: string): OttlaError {
+function tooLarge({ partition, topic }: PartRequest, offset: number, size: string): OttlaError {
   const { headersCount, readMemoryBytes } = GATEWAY_LIMITS;
   const message = `${topic}-${partition} at offset ${offset}: the record has ${size}, and this API reads up to ${readMemoryBytes} bytes and ${headersCount} headers; use the SDK or a Kafka client, or start at offset ${offset + 1}`;
   return new OttlaError("MESSAGE_TOO_LARGE", message);

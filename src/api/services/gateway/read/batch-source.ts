@@ -1,7 +1,6 @@
 /** A consumer with a manual assignment, whose batches are awaited with a timeout. */
 import type { Assignment, Consumer, MessageBatch } from "../../../../client/index.ts";
 import type { Timers } from "../../../../ports/clock.ts";
-import type { Turns } from "../../../../ports/turns.ts";
 import type { Gateway } from "../gateway.ts";
 import type { ReadShare } from "./read-memory.ts";
 import { FETCH_SIZES, type SourceOptions } from "./source-options.ts";
@@ -13,7 +12,6 @@ export const BATCH_LIMITS = { maxMessages: 1_000, maxBytes: 256 * 1024 };
 export class BatchSource {
   readonly consumer: Consumer;
   readonly share: ReadShare;
-  readonly turns: Turns;
   readonly #timers: Timers;
   readonly #signal: AbortSignal;
   #iteration = new AbortController();
@@ -26,7 +24,6 @@ export class BatchSource {
   constructor(gateway: Gateway, options: SourceOptions) {
     const { isolation, share, signal } = options;
     this.share = share;
-    this.turns = gateway.ports.turns;
     this.#timers = gateway.ports.timers;
     this.#signal = signal;
     this.consumer = gateway.newConsumer(options, {

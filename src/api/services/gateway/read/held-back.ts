@@ -52,22 +52,26 @@ async function heldRanges(
   const queries = partitions.map(({ partition, topic }) => {
     return { topic, partition, offset: "end" as const };
   });
-  const ends = (isolationLevel: IsolationLevel) =>
-    admin.listOffsets(queries, { ...call, isolationLevel });
-  // In the other order, a write between the two lookups would count as held back.
+  const ends = async (isolationLevel: IsolationLevel) =>
+    (await admin.listOffsets(queries, { ...call, isolationLevel })).map(({ offset }) => offset);
   const watermarks = await ends("read_uncommitted");
-  return (await ends("read_committed")).flatMap(({ offset, partition, topic }, index) => {
-    const range = {
-      topic,
-      partition,
-      fromOffset: offset,
-      toOffset: watermarks[index]?.offset ?? 0,
-    };
-    return offset < range.toOffset ? [{ ...range, producerId: null, transactionalId: null }] : [];
+  return rangesBetween(partitions, await ends("read_committed"), watermarks);
+}
+
+/** Look up the high watermarks first. Otherwise a write between the two lookups would count as held back. */
+export function rangesBetween(
+  partitions: readonly TopicPartition[],
+  stableEnds: readonly number[],
+  watermarks: readonly number[],
+): readonly HeldBack[] {
+  return partitions.flatMap(({ partition, topic }, index) => {
+    const [fromOffset = 0, toOffset = 0] = [stableEnds[index], watermarks[index]];
+    if (fromOffset >= toOffset) return [];
+    return [{ topic, partition, fromOffset, toOffset, producerId: null, transactionalId: null }];
   });
 }
 
-async function withHolders(
+export async function withHolders(
   admin: Admin,
   ranges: readonly HeldBack[],
 ): Promise<readonly HeldBack[]> {

@@ -10,11 +10,15 @@ import type { Ports } from "../../../../ports/ports.ts";
 import type { WorkMemory } from "../../../../ports/work-memory.ts";
 import type { ClientSpeed } from "../client-speed.ts";
 import { GATEWAY_LIMITS } from "../limits.ts";
+import { KeptReads } from "./kept-reads.ts";
 
-/** A record's stages: in the consumer's buffer, in the open batch, as an object, and as JSON. */
+/** A record's stages: in a fetched batch, in the open batch, as an object, and as JSON. */
 export type Stage = "fetched" | "batch" | "records" | "decoded";
 
-export type ReadLimits = Record<"readersBytes" | "readersMostBytes" | "smallReaderBytes", number>;
+export type ReadLimits = Record<
+  "readersBytes" | "readersMostBytes" | "smallReaderBytes" | "leastKeptBytes",
+  number
+>;
 
 const CHECK_MS = 250;
 const ENDED = new OttlaError("ABORTED", "the read has ended");
@@ -25,6 +29,8 @@ export class ReadMemory {
   readonly shares = new Set<ReadShare>();
   readonly change = new ChangeSignal();
   readonly pool: Pool;
+  /** What pages have left for their next pages. It gives way to every reader. */
+  readonly kept: KeptReads;
   /** The readers that wait for memory. */
   readonly waiting = new Set<ReadShare>();
   /** One reader may pass the limits. Otherwise readers that each hold a part could all wait. */
@@ -40,6 +46,18 @@ export class ReadMemory {
       { name: "gateway_reads", max: limits.readersBytes, isShared: true },
       ports.memory?.pools,
     );
+    this.kept = new KeptReads(ports.timers, this.pool);
+  }
+
+  /** Above half of the limit, memory is short: reads keep no batches that they can fetch again. */
+  get isHalfFull(): boolean {
+    return this.pool.held > this.pool.limit / 2;
+  }
+
+  /** Drops what pages have left until memory is no longer short. Returns false if it still is. */
+  dropKeptAboveHalf(): boolean {
+    while (this.isHalfFull) if (!this.kept.dropOldest()) return false;
+    return true;
   }
 
   /** The reader must end its share. */
@@ -133,7 +151,7 @@ export class ReadShare {
     }
   }
 
-  /** The consumer has dropped or delivered all that it fetched. */
+  /** The reader has dropped or delivered all that it fetched. */
   dropBuffers(): void {
     this.set("fetched", 0);
     this.set("batch", 0);
@@ -163,6 +181,7 @@ export class ReadShare {
     // Both limits fall by the same part while other pools are full.
     const presentBytes = limitBytes * (pool.limit / pool.max);
     const fits = (): boolean => pool.held + moreBytes <= presentBytes;
+    while (!fits() && memory.kept.dropOldest());
     if (fits() || this.#bytes + moreBytes <= smallReaderBytes || memory.favored === this)
       return true;
     for (const share of memory.shares) {

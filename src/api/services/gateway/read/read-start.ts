@@ -1,13 +1,15 @@
 /** Turns the start of a read into an offset for each partition. */
-import type { Consumer, TopicPartition } from "../../../../client/index.ts";
+import type { OffsetQuery, TopicPartition } from "../../../../client/index.ts";
 import type { TopicImage } from "../../../../core/metadata/image.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
+import type { HeldBack } from "../../../../core/record/search-notes.ts";
 import type { FilterRequest } from "../filters/filters.ts";
 import type { Gateway } from "../gateway.ts";
 import { GATEWAY_LIMITS } from "../limits.ts";
 import { noSuchPartition } from "../no-such-partition.ts";
 import type { Cursor, Order } from "./cursor.ts";
 import { type Gap, gapsError } from "./gaps.ts";
+import { rangesBetween } from "./held-back.ts";
 import type { SourceOptions } from "./source-options.ts";
 
 /** A start at an offset or a time includes the records there, in either order. Offset 0 is the oldest record. */
@@ -25,7 +27,7 @@ export interface ReadRequest extends SourceOptions, FilterRequest {
   readonly start: ReadStart;
   /** Whether the client looks at `gaps`. Otherwise a gap fails the read. */
   readonly allowGaps?: boolean | undefined;
-  /** Whether the client looks at `heldBack`, which takes further requests to find. */
+  /** Whether the client looks at `heldBack`, which takes a further request to find. */
   readonly wantsHeldBack?: boolean | undefined;
 }
 
@@ -46,6 +48,9 @@ export interface ResolvedStart {
   readonly cursor: Cursor;
   /** What lies between the start that was asked for and `cursor`. */
   readonly gaps: readonly Gap[];
+  /** What lies behind the ends, without the names of its transactions. */
+  readonly heldBack: readonly HeldBack[];
+  readonly topic: TopicImage;
 }
 
 /**
@@ -54,7 +59,6 @@ export interface ResolvedStart {
  */
 export async function resolveStart(
   gateway: Gateway,
-  consumer: Consumer,
   request: ReadRequest,
   order: Order,
 ): Promise<ResolvedStart> {
@@ -85,23 +89,22 @@ export async function resolveStart(
   }
   const inclusive = order === "newest" ? 1 : 0;
   const timestampMs = start.type === "time" ? start.timestampMs + inclusive : undefined;
-  const offsetsAt = (ms: number | undefined) =>
-    ms === undefined
-      ? undefined
-      : consumer.offsetsForTimes(led.map((each) => ({ ...each, timestampMs: ms })));
+  const timeOffsets = (ms: number | undefined) =>
+    ms === undefined ? undefined : lookUp(gateway, request, led, [{ timestampMs: ms }]);
+  const watermarks = reportsHeldBack(request)
+    ? await lookUp(gateway, { ...request, isolation: "read_uncommitted" }, led, ["end"])
+    : [];
   // The ends come first. A time without a record stands for the end, which must not pass a new record.
-  const [starts, ends] = await Promise.all([
-    consumer.beginningOffsets(led),
-    consumer.endOffsets(led),
-  ]);
+  const bounds = await lookUp(gateway, request, led, ["beginning", "end"]);
+  const ends = bounds.slice(led.length);
   const [times, floors] = await Promise.all([
-    offsetsAt(timestampMs),
-    offsetsAt(order === "newest" ? sinceMs : undefined),
+    timeOffsets(timestampMs),
+    timeOffsets(order === "newest" ? sinceMs : undefined),
   ]);
   const available = led.map(({ partition }, index): PartitionStart => {
-    const end = ends[index]?.offset ?? 0;
-    const floor = floors === undefined ? 0 : (floors[index]?.offset ?? end);
-    const logStart = Math.max(starts[index]?.offset ?? 0, floor);
+    const end = ends[index] ?? 0;
+    const orEnd = (offset = -1) => (offset < 0 ? end : offset);
+    const logStart = Math.max(bounds[index] ?? 0, floors === undefined ? 0 : orEnd(floors[index]));
     const within = (offset: number) => Math.max(logStart, Math.min(end, offset));
     const at = (position: number) => ({ partition, logStart, end, position });
     switch (start.type) {
@@ -110,7 +113,7 @@ export async function resolveStart(
       case "offset":
         return at(within(start.offset + inclusive));
       case "time":
-        return at(within(times?.[index]?.offset ?? end));
+        return at(within(orEnd(times?.[index])));
       case "cursor": {
         const position = positions.get(partition) ?? undefined;
         if (order === "newest") return at(within(position ?? end));
@@ -131,7 +134,24 @@ export async function resolveStart(
   await checkNotTruncated(gateway, request, available);
   for (const { partition, position } of available) positions.set(partition, position);
   const cursor = { topicId: historyOf(topic), order, wholeTopic, positions, lacksStarts };
-  return { available, gaps, cursor };
+  return { available, gaps, cursor, topic, heldBack: rangesBetween(led, ends, watermarks) };
+}
+
+/** Returns the first kind of offset for all partitions, and then the next kind. Each leader gets one request. */
+function lookUp(
+  gateway: Gateway,
+  request: SourceOptions,
+  partitions: readonly TopicPartition[],
+  kinds: readonly OffsetQuery["offset"][],
+): Promise<readonly number[]> {
+  const queries = kinds.flatMap((offset) =>
+    partitions.map(({ partition, topic }) => ({ topic, partition, offset })),
+  );
+  return gateway.withLeaders(request.caller, (leaders) => leaders.offsets(queries, request));
+}
+
+function reportsHeldBack({ isolation, wantsHeldBack }: ReadRequest): boolean {
+  return wantsHeldBack === true && isolation === "read_committed";
 }
 
 /** The partitions of a read that have a leader, or none if it is not to report what is held back. */
@@ -139,7 +159,7 @@ export function watchedPartitions(
   topic: TopicImage,
   request: ReadRequest,
 ): readonly TopicPartition[] {
-  if (request.wantsHeldBack !== true || request.isolation !== "read_committed") return [];
+  if (!reportsHeldBack(request)) return [];
   return coveredPartitions(topic, request)
     .filter((partition) => (topic.partitions[partition]?.leader ?? -1) >= 0)
     .map((partition) => ({ topic: topic.name, partition }));
@@ -181,15 +201,16 @@ export function checkSameTopic(topic: TopicImage, { topicId }: Cursor): void {
 /** A position beyond the high watermark would pass the records that are written up to it. */
 async function checkNotTruncated(
   gateway: Gateway,
-  { caller, signal, topic }: ReadRequest,
+  request: ReadRequest,
   starts: readonly PartitionStart[],
 ): Promise<void> {
+  const { topic } = request;
   const ahead = starts.filter(({ end, position }) => position > end);
   if (ahead.length === 0) return;
-  const queries = ahead.map(({ partition }) => ({ topic, partition, offset: "end" as const }));
-  const ends = await gateway.withAdmin(caller, (admin) => admin.listOffsets(queries, { signal }));
+  const named = ahead.map(({ partition }) => ({ topic, partition }));
+  const ends = await lookUp(gateway, { ...request, isolation: "read_uncommitted" }, named, ["end"]);
   for (const [index, { partition, position }] of ahead.entries()) {
-    const end = ends[index]?.offset ?? position;
+    const end = ends[index] ?? position;
     if (position <= end) continue;
     const message = `the cursor is at offset ${position} of ${topic}-${partition}, which ends at ${end}; try another broker, or start a new read`;
     throw new OttlaError("OFFSET_OUT_OF_RANGE", message, { field: "cursor" });

@@ -69,7 +69,7 @@ export async function* tailRecords(
   using held = watchHeldBack(gateway, request);
   let heldBack = held.current;
   try {
-    let cursor = yield* firstChunk(gateway, source, request, { heldBack, unavailablePartitions });
+    let cursor = yield* firstChunk(gateway, request, { heldBack, unavailablePartitions });
     const assign = () =>
       source.assign(
         [...cursor.positions].map(([partition, offset]) => {
@@ -83,7 +83,7 @@ export async function* tailRecords(
       checkSameTopic(topic, cursor);
       if (await source.takeOvertaken()) {
         const resumed = { ...request, start: { type: "cursor", cursor } } as const;
-        cursor = yield* firstChunk(gateway, source, resumed, { heldBack, unavailablePartitions });
+        cursor = yield* firstChunk(gateway, resumed, { heldBack, unavailablePartitions });
         assign();
         continue;
       }
@@ -161,24 +161,19 @@ function lateStart(start: ReadStart, startedMs: number): Assignment["offset"] {
 /** Returns the cursor behind the chunk. */
 async function* firstChunk(
   gateway: Gateway,
-  source: BatchSource,
-  request: ReadRequest,
+  tail: ReadRequest,
   obstacles: Pick<TailChunk, "heldBack" | "unavailablePartitions">,
 ): AsyncGenerator<TailChunk, Cursor> {
+  const request = { ...tail, wantsHeldBack: false };
   const { share, start } = request;
   const chunk =
     start.type === "last"
-      ? await readPage(gateway, {
-          ...request,
-          order: "oldest",
-          limit: start.count,
-          wantsHeldBack: false,
-        })
+      ? await readPage(gateway, { ...request, order: "oldest", limit: start.count })
       : {
           records: [],
           scanned: 0,
           unchecked: null,
-          ...(await resolveStart(gateway, source.consumer, request, "oldest")),
+          ...(await resolveStart(gateway, request, "oldest")),
         };
   yield { ...chunk, ...obstacles };
   share.delivered();

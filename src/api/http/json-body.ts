@@ -1,12 +1,12 @@
 /** Reads and validates JSON requests. */
 import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
+import { type JsonShape, scanJson } from "../../core/base/json-scan.ts";
 import { partsOf } from "../../core/base/json-spans.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { runInTurns } from "../../server/concurrency/in-turns.ts";
 import { HttpError, invalid, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
-import { type JsonShape, scanJson } from "./json-scan.ts";
 import { JSON_LIMITS } from "./limits.ts";
 
 export const JSON_TYPE = "application/json";
@@ -76,8 +76,12 @@ export function textOf(bytes: Buffer): string {
 }
 
 /** Throws INVALID_REQUEST unless the text is JSON. `place` names it in the error. */
-export function* checkJson(text: string, place = "body"): Generator<undefined, JsonShape> {
-  const shape = yield* scanJson(text);
+export function* checkJson(
+  text: string,
+  place = "body",
+  boundedCount = 0,
+): Generator<undefined, JsonShape> {
+  const shape = yield* scanJson(text, boundedCount);
   const { errorAt } = shape;
   if (errorAt === undefined) return shape;
   // The parser has the better messages.

@@ -1,7 +1,7 @@
 /** `POST /topics/{topic}` and `POST /topics/{topic}/partitions/{partition}`. */
 
 import { z } from "zod";
-import { partsOf } from "../../../core/base/json-spans.ts";
+import { elementIn } from "../../../core/base/json-scan.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { runInTurns } from "../../../server/concurrency/in-turns.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
@@ -68,16 +68,17 @@ function* recordsOf(
   text: string,
   partition: number | undefined,
 ): RecordSteps<PlainRecord> {
-  const body = yield* parseEnvelope(text, "body");
+  const body = yield* parseEnvelope(text, "body", { bulk: "records" });
   validated(Body, body.json);
   const list = body.member("records");
-  const { ownCount } = yield* checkJson(list);
-  if (ownCount > limits.recordsCount) throw tooMany(limits.recordsCount, "records");
-  const sources = partsOf(list);
-  yield;
-  for (const [index, source] of sources.entries()) {
+  const shape = yield* checkJson(list, "records", limits.recordsCount);
+  if (shape.ownCount > limits.recordsCount) throw tooMany(limits.recordsCount, "records");
+  for (let index = 0; index < shape.ownCount; index++) {
     const place = `records[${index}]`;
-    const { json, member } = yield* parseEnvelope(source, place);
+    const source = elementIn(list, shape.bounds, index);
+    const { json, member } = yield* parseEnvelope(source, place, {
+      bounds: shape.innerBounds[index],
+    });
     const given = validated(NewRecord, json, place);
     function* bytes(name: "key" | "value"): Generator<undefined, PlainRecord["key"]> {
       if (given[name] === undefined || given[name] === null) return null;

@@ -58,33 +58,49 @@ export async function produceRecords(
     const partition =
       given ?? (key === null || isScheduled ? undefined : partitionOfKey(key, count));
     const record = { topic, key, value, headers, timestamp, partition };
-    return producer
-      .send(isScheduled ? { deduplication, ...record, ...schedule } : record)
-      .then(unlessConflict, toOttlaError);
+    return producer.send(isScheduled ? { deduplication, ...record, ...schedule } : record);
   };
   const { turns } = gateway.ports;
   return await gateway.withProducer(caller, acks, async (producer) => {
-    const sends: (Result | Promise<Result>)[] = [];
     const couldOvertake = overtakingCheck(records);
-    let settledCount = 0;
+    // Sends are watched in groups, which costs less than a promise for each. A group ends before every wait.
+    const groups: Promise<readonly Result[]>[] = [];
+    const sends: (Result | Promise<Result>)[] = [];
+    const endGroup = () => groups.push(resultsOf(sends.splice(0)));
+    const results: Result[] = [];
+    const settle = async (): Promise<Result | undefined> => {
+      const from = results.length;
+      endGroup();
+      for (const group of groups.splice(0)) for (const result of await group) results.push(result);
+      return results.slice(from).find(endsRequest);
+    };
     let failure: Result | undefined;
-    for (const record of records) {
+    for (let index = 0; index < records.length; index++) {
+      const record = records[index] as PlainRecord;
       // The first record tells whether the key is that of another request.
-      const needsFirst = sends.length === 1 && record.deduplication?.fingerprint !== undefined;
-      if (failure === undefined && (couldOvertake(record) || needsFirst)) {
-        failure = (await Promise.all(sends.slice(settledCount))).find(endsRequest);
-        settledCount = sends.length;
-      }
-      sends.push(failure ?? send(producer, record, sends.length));
-      if (turns.isSpent) await turns.next("large");
+      const needsFirst = index === 1 && record.deduplication?.fingerprint !== undefined;
+      if (failure === undefined && (couldOvertake(record) || needsFirst)) failure = await settle();
+      sends.push(failure ?? send(producer, record, index));
+      if (!turns.isSpent) continue;
+      endGroup();
+      await turns.next("large");
     }
     onQueued?.();
-    return await Promise.all(sends);
+    await settle();
+    return results;
   });
 }
 
-function unlessConflict(sent: RecordMetadata): Result {
-  if (sent.conflict !== true) return sent;
+/** Never rejects. */
+async function resultsOf(sends: readonly (Result | Promise<Result>)[]): Promise<readonly Result[]> {
+  const results = await Promise.all(sends).catch(() =>
+    Promise.all(sends.map((each) => Promise.resolve(each).catch(toOttlaError))),
+  );
+  return results.map(unlessConflict);
+}
+
+function unlessConflict(sent: Result): Result {
+  if (sent instanceof OttlaError || sent.conflict !== true) return sent;
   const message = "an earlier request with other records had this Idempotency-Key";
   return new OttlaError("DEDUPLICATION_CONFLICT", message);
 }

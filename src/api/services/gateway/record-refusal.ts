@@ -30,7 +30,7 @@ export function recordRefusal(
   if (key === null && rules.keysRequired)
     return new OttlaError("INVALID_RECORD", `record ${index}: ${NO_KEY}`);
   if (headers.length > RECORD_HEADERS_COUNT) return tooManyHeaders(index, headers.length);
-  const sizeBytes = sizeAlone(record);
+  const sizeBytes = mayExceed(record, rules.maxMessageBytes) ? sizeAlone(record) : 0;
   if (sizeBytes > rules.maxMessageBytes) {
     const field = "max.message.bytes";
     const message = `record ${index} needs a batch of ${sizeBytes} bytes; ${sizeLimitOf(rules)}`;
@@ -55,6 +55,12 @@ export function sizeAlone({ headers = [], key, value }: UnbatchedRecord): number
   let size = 3 + fieldSize(key) + fieldSize(value) + varintSize(headers.length);
   for (const header of headers) size += fieldSize(header.key) + fieldSize(header.value);
   return BATCH_HEADER_BYTES + varintSize(size) + size;
+}
+
+/** Measuring text takes a pass over it. In UTF-8, a code unit has at most three bytes. */
+function mayExceed({ headers, key, value }: UnbatchedRecord, limitBytes: number): boolean {
+  const length = (key?.length ?? 0) + (value?.length ?? 0);
+  return headers !== undefined || 2 * BATCH_HEADER_BYTES + 3 * length > limitBytes;
 }
 
 function fieldSize(field: Bytes): number {

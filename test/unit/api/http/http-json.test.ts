@@ -3,10 +3,10 @@ import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { parseInSteps, validated } from "../../../../src/api/http/json-body.ts";
-import { scanJson } from "../../../../src/api/http/json-scan.ts";
 import { compact } from "../../../../src/api/http/v1/json-compact.ts";
 import { recordsOfJson, recordsOfLines } from "../../../../src/api/http/v1/records/record-input.ts";
 import { recordsJson } from "../../../../src/api/http/v1/records/record-output.ts";
+import { elementIn, memberIn, scanJson } from "../../../../src/core/base/json-scan.ts";
 
 const SEEDED = { seed: 1, numRuns: 2_000 };
 
@@ -45,13 +45,43 @@ test("the scanner accepts exactly what JSON.parse accepts", async () => {
 });
 
 test("the scanner counts elements and members", () => {
-  expect(finish(scanJson('[{"a":1,"b":{"c":[]}},{"d":0},2]'))).toEqual({
+  expect(finish(scanJson('[{"a":1,"b":{"c":[]}},{"d":0},2]', 2))).toEqual({
     errorAt: undefined,
     elementsCount: 12,
     ownCount: 3,
     membersCount: 2,
     levelsCount: 4,
+    bounds: [1, 21, 22, 29],
+    innerBounds: [
+      [1, 4, 5, 6, 7, 10, 11, 19],
+      [1, 4, 5, 6],
+    ],
   });
+});
+
+test("the scanner finds elements and members as they were written, also across its steps", async () => {
+  const written = fc.jsonValue().map((value) => JSON.stringify(value, null, 1));
+  const names = ['"a"', '"\\u0061"', '"ab"', '"\\\\"', '""'];
+  const members = fc.array(fc.tuple(fc.constantFrom(...names), written));
+  const property = fc.property(members, fc.nat(50), (pairs, shift) => {
+    const padding = " ".repeat(128 * 1024 - shift);
+    const values = pairs.map(([, value]) => value);
+    const list = `${padding}[ ${values.join(" ,\n")} ]`;
+    const { bounds, innerBounds } = finish(scanJson(list, 3));
+    expect(innerBounds.map((_, at) => elementIn(list, bounds, at))).toEqual(values.slice(0, 3));
+    for (const [at, inner] of innerBounds.entries()) {
+      expect(inner).toEqual(
+        values[at].startsWith("{") ? finish(scanJson(values[at], 16)).bounds : undefined,
+      );
+    }
+    const object = `${padding}{${pairs.map((pair) => pair.join(" : "))}}`;
+    const shape = finish(scanJson(object, pairs.length));
+    for (const name of ["a", "ab", "b", "\\", "\\\\", ""]) {
+      const last = pairs.findLast(([each]) => JSON.parse(each) === name);
+      expect(memberIn(object, shape.bounds, name)).toBe(last?.[1]);
+    }
+  });
+  await fc.assert(property, { ...SEEDED, numRuns: 50 });
 });
 
 test("compacting removes only the white space outside strings", async () => {

@@ -68,6 +68,15 @@ test("a record that was read, or that the command printed, is written with the s
   await fc.assert(property, SEEDED);
 });
 
+test("an element of a list gives the record that it gives alone, with any number of members", () => {
+  for (const count of [0, 14, 15, 16, 200]) {
+    const line = `{${'"key":"a",'.repeat(count)} "key" : [1], "value":{"n": 1.0} }`;
+    const record = { key: "[1]", value: '{"n": 1.0}' };
+    expect([...recordsOfJson(`[${line}, ${line}]`, 2)]).toMatchObject([record, record]);
+    expect([...recordsOfLines(line, 1)]).toMatchObject([record]);
+  }
+});
+
 test("an embedded value with line breaks stays in one line", () => {
   const record = { topic: "t", partition: 0, offset: 0, timestamp: 0, key: null, headers: [] };
   const text = [...recordsJson([{ ...record, value: bytes('{\r\n"n": 1}') }], "auto")].join("");
@@ -80,6 +89,9 @@ test.each([
   ['{"value":{"base64":"AA=="}}', '{"base64":"AA=="}'],
   ['{"value":{"__proto__":1}}', '{"__proto__":1}'],
   ['{"value":false}', "false"],
+  ['{"value": [ 1, {"a": 2.0} ] ,"key":"k"}', '[ 1, {"a": 2.0} ]'],
+  ['{"value":{"a":1},"value":{"b":2}}', '{"b":2}'],
+  ['{"topic":"t","offset":0,"value":{"\\u0062ase64":"AA=="}}', Buffer.from([0])],
 ])("the value of %s is %s", (line, value) => {
   expect([...recordsOfLines(line, 1)]).toMatchObject([{ value }]);
 });
@@ -87,9 +99,12 @@ test.each([
 test.each([
   ['{"n":1}', "value is missing; expected a value, or null for a tombstone"],
   ['[{"value":1},{"value":1,"partion":0}]', "[1].partion is not known; expected key, value,"],
+  ['{"value":1,"__proto__":{"key":"k"}}', "__proto__ is not known"],
   ['{"value":1,"partition":-1}', "partition is -1; expected"],
   ['{"value":"a!","valueEncoding":"base64"}', 'value is "a!"; expected standard base64'],
   ['{"value":1,"valueEncoding":"text"}', "value is 1; expected a string for text"],
+  ['{"value":[1],"valueEncoding":"text"}', "value is a list; expected a string for text"],
+  ['{"value":{"a":1},"key":{"a":}}', "body is not valid JSON"],
   ['{"value":"\\ud800"}', "unpaired surrogates"],
   ['{"value":1,"headers":{"a":1}}', "headers"],
   ['{"value":1,"headers":{"__proto__":1}}', "headers"],

@@ -1,4 +1,6 @@
 /** Turns the body of a produce request into records. */
+import { z } from "zod";
+import { elementIn } from "../../../../core/base/json-scan.ts";
 import { partsOf } from "../../../../core/base/json-spans.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { recordList, withOwnFields } from "../../../../core/record/printed-record.ts";
@@ -23,6 +25,7 @@ export const NDJSON_TYPE = "application/x-ndjson";
 /** How far the body is searched for the end of a first line. */
 const FIRST_LINE_CHARACTERS = 1024 * 1024;
 const BLANK_LINES_COUNT = 10_000;
+const COMPILED_RECORD = z.compile(NewRecord);
 
 /** Each record in turn. Undefined marks a point at which the event loop may be released. */
 export type RecordSteps<Record = InputRecord> = Generator<Record | undefined, void>;
@@ -46,33 +49,35 @@ export async function collectRecords<Record extends PlainRecord>(
       exchange.holdElements(1 + length);
       records.push(record);
     }
-    if (turns.isSpent) await turns.next("large");
+    if (!turns.isSpent) continue;
+    await turns.next("large");
     signal.throwIfAborted();
   }
+  signal.throwIfAborted();
   return records;
 }
 
 /** Yields the records of one object, a list or a page. Throws INVALID_REQUEST or LIMIT_EXCEEDED. */
 export function* recordsOfJson(text: string, most: number, jsonParts: JsonParts = []): RecordSteps {
-  const { ownCount } = yield* checkBody(text);
-  const list = /^\s*\[/.test(text) || ownCount <= MEMBERS_COUNT ? recordList(text) : undefined;
+  const body = yield* checkBody(text, most);
+  const list = /^\s*\[/.test(text) || body.ownCount <= MEMBERS_COUNT ? recordList(text) : undefined;
   if (list === undefined) {
     yield recordOf(yield* parseEnvelope(text, "body"), "", jsonParts);
     return;
   }
-  const count = list === text ? ownCount : (yield* checkJson(list)).ownCount;
-  if (count > most) throw tooMany(most, "records");
-  const sources = partsOf(list);
-  yield;
-  for (const [index, source] of sources.entries()) {
+  const shape = list === text ? body : yield* checkJson(list, "body", most);
+  if (shape.ownCount > most) throw tooMany(most, "records");
+  for (let index = 0; index < shape.ownCount; index++) {
     const place = `[${index}]`;
-    yield recordOf(yield* parseEnvelope(source, place), place, jsonParts);
+    const source = elementIn(list, shape.bounds, index);
+    const envelope = yield* parseEnvelope(source, place, { bounds: shape.innerBounds[index] });
+    yield recordOf(envelope, place, jsonParts);
   }
 }
 
-function* checkBody(text: string): ReturnType<typeof checkJson> {
+function* checkBody(text: string, most: number): ReturnType<typeof checkJson> {
   try {
-    return yield* checkJson(text);
+    return yield* checkJson(text, "body", most);
   } catch (thrown) {
     if (!/^\s*\{.*\}[ \t]*[\r\n]\s*\{/.test(text.slice(0, FIRST_LINE_CHARACTERS))) throw thrown;
     const message = `${(thrown as Error).message}. For one record per line, send Content-Type: application/x-ndjson`;
@@ -148,15 +153,14 @@ function recordOf(
   isImport = false,
 ): InputRecord {
   const own = typeof json === "object" && json !== null ? withOwnFields(json as never) : json;
-  const record = validated(NewRecord, own, place);
+  const record = validated(COMPILED_RECORD, own, place);
   const { deduplication, partition, timestamp } = record;
   const prefix = place === "" ? "" : `${place}.`;
   // Only a line of `ottla consume --output json` has these fields. It wraps bytes in an object.
   const isDump = isImport || (record.topic !== undefined && record.offset !== undefined);
-  const payload = (name: "key" | "value", given: Encoding | undefined) => {
-    const value = record[name] ?? null;
-    if (value === null) return null;
-    if (record[`${name}Schema`] !== undefined && given === undefined && !jsonParts.includes(name)) {
+  const payload = (name: "key" | "value", value: unknown, given?: Encoding, schema?: unknown) => {
+    if (value === null || value === undefined) return null;
+    if (schema !== undefined && given === undefined && !jsonParts.includes(name)) {
       throw invalid(prefix + name, value, `it was decoded; give ${name}Subject to encode it again`);
     }
     if (isDump && given === undefined && isWrapped(value)) {
@@ -169,8 +173,8 @@ function recordOf(
   };
   return {
     place,
-    key: payload("key", record.keyEncoding),
-    value: payload("value", record.valueEncoding),
+    key: payload("key", record.key, record.keyEncoding, record.keySchema),
+    value: payload("value", record.value, record.valueEncoding, record.valueSchema),
     headers: record.headers && headersOf(own as NewRecord, `${prefix}headers`),
     partition,
     deduplication,
@@ -211,6 +215,6 @@ export function bytesOf(
 
 /** UTF-8 has no encoding for half of a surrogate pair. */
 function wellFormed(field: string, text: string): string {
-  if (/\p{Cs}/u.test(text)) throw invalid(field, text, "expected text without unpaired surrogates");
+  if (!text.isWellFormed()) throw invalid(field, text, "expected text without unpaired surrogates");
   return text;
 }

@@ -5,7 +5,7 @@
 import { isUtf8 } from "node:buffer";
 import { StringDecoder } from "node:string_decoder";
 import type { RawRecord } from "../../../../client/index.ts";
-import { scanJson } from "../../json-scan.ts";
+import { scanJson } from "../../../../core/base/json-scan.ts";
 import type { DecodedPart, DecodedRecord } from "./record-decoder.ts";
 
 export type OutputEncoding = "auto" | "text" | "base64";

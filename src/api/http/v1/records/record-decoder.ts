@@ -103,6 +103,7 @@ export class RecordDecoder implements SearchDecoder {
   }
 
   async forSearch(records: readonly RawRecord[], part: Part): Promise<readonly Decoded[]> {
+    if (records.every((record) => framedPart(record, part) === undefined)) return [];
     return (await this.decode(records, [part])).map(({ [part]: decoded }, index) => {
       if (decoded === undefined) return undefined;
       const { isTransient, json, schema } = decoded;

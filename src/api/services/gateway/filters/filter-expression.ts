@@ -1,6 +1,7 @@
 /** Compiles and evaluates record filters, which are CEL expressions. A broker runs them in its filter thread. */
-import { Environment } from "@marcbachmann/cel-js";
-import { parse, parseNumberAndBigInt } from "lossless-json";
+import { type ASTNode, Environment } from "@marcbachmann/cel-js";
+import { partsReadBy, textOf, withOnly } from "./filter-reads.ts";
+import { filterValue } from "./filter-value.ts";
 import type { FilterInput, Verdict } from "./search.ts";
 
 /** A reason can quote a part of the record. */
@@ -15,28 +16,41 @@ const ENVIRONMENT = new Environment({ homogeneousAggregateLiterals: false })
   .registerVariable("offset", "int")
   .registerVariable("timestamp", "int");
 
+export interface Filter {
+  (record: FilterInput): Verdict;
+  /** The members of `value` that it reads. Undefined if it reads the value in another way too. */
+  readonly members: readonly string[] | undefined;
+}
+
 /**
  * Throws if the expression is invalid or cannot be true or false. A record for which the evaluation
  * fails, such as one without a field that the expression reads, gets the reason.
  */
-export function compileFilter(expression: string): (record: FilterInput) => Verdict {
+export function compileFilter(expression: string): Filter {
   const { error, type, valid } = ENVIRONMENT.check(expression);
   if (!valid) throw new Error(error?.message);
   if (type !== "bool" && type !== "dyn") {
     throw new Error(`its type is ${type}; expected a condition such as value.total > 100`);
   }
   const evaluate = ENVIRONMENT.parse(expression);
-  const readsValue = expression.includes("value");
-  return ({ headers, key, offset, partition, timestamp, value }) => {
+  const reads = partsReadBy(expression);
+  const [parses, readsNumbers] = [/value/, /partition|offset|timestamp/].map((names) =>
+    names.test(expression),
+  );
+  const uses = membersReadBy(evaluate.ast);
+  const members = uses.includes(undefined) ? undefined : [...new Set(uses as string[])];
+  const test = ({ headers, key, offset, partition, timestamp, value }: FilterInput): Verdict => {
     try {
+      const text = reads.value ? textOf(value) : null;
+      const json = parses ? withOnly(members, text) : null;
       const variables = {
-        key,
-        value: readsValue ? jsonOrText(value) : null,
-        text: value ?? "",
-        headers: new Map(headers),
-        partition: BigInt(partition),
-        offset: BigInt(offset),
-        timestamp: BigInt(timestamp),
+        key: reads.key && textOf(key),
+        value: json === null ? null : filterValue(json),
+        text: text ?? "",
+        headers: reads.headers && new Map(headers.map(([name, each]) => [name, textOf(each)])),
+        partition: readsNumbers && BigInt(partition),
+        offset: readsNumbers && BigInt(offset),
+        timestamp: readsNumbers && BigInt(timestamp),
       };
       const result: unknown = evaluate(variables);
       return typeof result === "boolean" ? result : "the filter gave neither true nor false";
@@ -45,14 +59,15 @@ export function compileFilter(expression: string): (record: FilterInput) => Verd
       return `the filter failed: ${summary.slice(0, REASON_LENGTH)}`;
     }
   };
+  return Object.assign(test, { members });
 }
 
-/** Integers become CEL's 64-bit `int`, so large ids compare exactly. */
-function jsonOrText(text: string | null): unknown {
-  if (text === null) return null;
-  try {
-    return parse(text, null, parseNumberAndBigInt);
-  } catch {
-    return text;
-  }
+/** The `name` of each `value.name` in a syntax tree, and undefined for each other use of `value` or `text`. */
+function membersReadBy(tree: unknown): readonly (string | undefined)[] {
+  if (Array.isArray(tree)) return tree.flatMap(membersReadBy);
+  if (typeof tree !== "object" || tree === null || !("op" in tree)) return [];
+  const isValue = ({ args, op }: ASTNode): boolean => op === "id" && args === "value";
+  const node = tree as ASTNode;
+  if (isValue(node) || (node.op === "id" && node.args === "text")) return [undefined];
+  return node.op === "." && isValue(node.args[0]) ? [node.args[1]] : membersReadBy(node.args);
 }

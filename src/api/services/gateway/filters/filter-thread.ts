@@ -1,18 +1,21 @@
 /** The entry point of the filter thread. It answers each job in turn. */
 import { serveJobs } from "../../../../adapters/workers/job-worker.ts";
-import { compileFilter } from "./filter-expression.ts";
-import type { FilterInput, Verdict } from "./search.ts";
+import { compileFilter, type Filter } from "./filter-expression.ts";
+import { type FilterJob, mapJob } from "./filter-job.ts";
+import type { Verdict } from "./search.ts";
 
-export interface FilterJob {
-  readonly expression: string;
-  readonly records: readonly FilterInput[];
-}
+export type FilterAnswer =
+  | { readonly matches: readonly Verdict[]; readonly members: Filter["members"] }
+  | { readonly invalid: string };
 
-export type FilterAnswer = { readonly matches: readonly Verdict[] } | { readonly invalid: string };
+/** A search sends many jobs with the same expression. */
+let last = { expression: "true", test: compileFilter("true") };
 
-function answer({ expression, records }: FilterJob): FilterAnswer {
+function answer(job: FilterJob): FilterAnswer {
+  const { expression } = job;
   try {
-    return { matches: records.map(compileFilter(expression)) };
+    if (expression !== last.expression) last = { expression, test: compileFilter(expression) };
+    return { matches: mapJob(job, last.test), members: last.test.members };
   } catch (thrown) {
     return { invalid: (thrown as Error).message };
   }

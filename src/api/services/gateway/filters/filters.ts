@@ -2,11 +2,14 @@
 import type { JobOwner } from "../../../../adapters/workers/job-queue.ts";
 import { JobThread } from "../../../../adapters/workers/job-thread.ts";
 import type { RawRecord } from "../../../../client/index.ts";
+import { Lru } from "../../../../core/base/lru.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { Ports } from "../../../../ports/ports.ts";
 import { GATEWAY_LIMITS } from "../limits.ts";
 import { bytesOf } from "../record-bytes.ts";
-import type { FilterAnswer, FilterJob } from "./filter-thread.ts";
+import type { Filter } from "./filter-expression.ts";
+import { type FilterJob, packJob } from "./filter-job.ts";
+import type { FilterAnswer } from "./filter-thread.ts";
 import {
   type FilterInput,
   isSearch,
@@ -22,12 +25,13 @@ export interface FilterRequest extends Search {
   readonly decoder?: SearchDecoder | undefined;
 }
 
-/** One job. Copying it to the thread blocks the event loop. */
-const CHUNK_BYTES = 512 * 1024;
+const REMEMBERED_FILTERS_COUNT = 256;
 
 export class Filters {
   readonly #thread: JobThread<FilterJob, FilterAnswer>;
   readonly #turns: Ports["turns"];
+  /** What each filter reads of a value. Only the thread parses expressions, so its answers tell that. */
+  readonly #members = new Lru<string, Filter["members"]>();
 
   constructor(ports: Pick<Ports, "timers" | "turns">) {
     this.#turns = ports.turns;
@@ -36,8 +40,8 @@ export class Filters {
       heapMb: GATEWAY_LIMITS.filterHeapMb,
       jobMs: GATEWAY_LIMITS.filterMs,
       idleMs: GATEWAY_LIMITS.clientIdleMs,
-      exceeded: (limit, { records }) =>
-        refusal(`needed more than ${limit} for ${records.length} records; simplify it`),
+      exceeded: (limit, { recordsCount }) =>
+        refusal(`needed more than ${limit} for ${recordsCount} records; simplify it`),
       busy: (reason) =>
         new OttlaError("THROTTLING_QUOTA_EXCEEDED", `the filter did not run: ${reason}; try again`),
     });
@@ -57,9 +61,12 @@ export class Filters {
       const verdicts: Verdict[] = [];
       do {
         if (this.#turns.isSpent) await this.#turns.next("small");
-        const job = { expression, records: chunkOf(records, verdicts.length, inputAt) };
+        const chunk = chunkOf(records, verdicts.length, inputAt);
+        const job = packJob(expression, chunk, this.#members.get(expression));
         const answer = await this.#thread.run(job, owner);
         if ("invalid" in answer) throw refusal(`is not valid: ${answer.invalid}`);
+        this.#members.set(expression, answer.members, 1);
+        this.#members.trim(REMEMBERED_FILTERS_COUNT);
         verdicts.push(...answer.matches);
       } while (verdicts.length < records.length);
       return verdicts;
@@ -80,7 +87,7 @@ function chunkOf(
   inputAt: InputAt,
 ): readonly FilterInput[] {
   const chunk: FilterInput[] = [];
-  for (let at = start, bytes = 0; at < records.length && bytes < CHUNK_BYTES; at++) {
+  for (let at = start, bytes = 0; at < records.length && bytes < GATEWAY_LIMITS.chunkBytes; at++) {
     const input = inputAt(at);
     chunk.push(input);
     // Decoded text can be far longer than the stored bytes.

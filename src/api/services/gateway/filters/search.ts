@@ -7,6 +7,7 @@ import { LosslessNumber, parse, splitNumber } from "lossless-json";
 import type { RawRecord } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { addUnchecked, type Unchecked } from "../../../../core/record/search-notes.ts";
+import { type FilterText, partsReadBy } from "./filter-reads.ts";
 
 export interface Search {
   /** Bytes match the stored key. Text matches the stored key, or the decoded one. */
@@ -46,9 +47,9 @@ export interface FilterInput {
   readonly partition: number;
   readonly offset: number;
   readonly timestamp: number;
-  readonly key: string | null;
-  readonly value: string | null;
-  readonly headers: readonly (readonly [string, string | null])[];
+  readonly key: FilterText;
+  readonly value: FilterText;
+  readonly headers: readonly (readonly [string, FilterText])[];
 }
 
 export interface SearchTools {
@@ -59,6 +60,8 @@ export interface SearchTools {
     inputAt: (index: number) => FilterInput,
   ) => Promise<readonly Verdict[]>;
 }
+
+const NO_HEADERS: FilterInput["headers"] = [];
 
 export function isSearch({ filter, key, sinceMs, untilMs }: Search): boolean {
   return (key ?? filter ?? sinceMs ?? untilMs) !== undefined;
@@ -165,8 +168,9 @@ async function byFilter(
   records: readonly RawRecord[],
   { decoder, evaluate }: SearchTools,
 ): Promise<readonly Verdict[]> {
-  const keys = /key/.test(filter) ? await decoder?.forSearch(records, "key") : undefined;
-  const values = /value|text/.test(filter) ? await decoder?.forSearch(records, "value") : undefined;
+  const reads = partsReadBy(filter);
+  const keys = reads.key ? await decoder?.forSearch(records, "key") : undefined;
+  const values = reads.value ? await decoder?.forSearch(records, "value") : undefined;
   const verdicts = await evaluate(records, (index) => {
     const { headers, key, offset, partition, timestamp, value } = records[index] as RawRecord;
     const keyJson = keys?.[index]?.json;
@@ -174,11 +178,12 @@ async function byFilter(
       partition,
       offset,
       timestamp,
-      key: keyJson === undefined ? (key?.toString() ?? null) : keyText(keyJson),
-      value: values?.[index]?.json ?? value?.toString() ?? null,
-      headers: headers.map((header) => [header.key, header.value?.toString() ?? null]),
+      key: keyJson === undefined ? key : keyText(keyJson),
+      value: values?.[index]?.json ?? value,
+      headers: reads.headers ? headers.map((header) => [header.key, header.value]) : NO_HEADERS,
     };
   });
+  if (!keys?.length && !values?.length) return verdicts;
   // The filter saw the stored bytes of a part that could not be decoded, so its "no" proves nothing.
   return verdicts.map((verdict, index) => {
     if (verdict === true) return true;

@@ -129,7 +129,7 @@ export class Merge {
     const { memory } = this.#options;
     let hasDropped = false;
     while (!memory.dropKeptAboveHalf() && this.#heldBytes > memory.limits.leastKeptBytes) {
-      const holders = this.#windows.filter((each) => each.holdsBatches && !each.needsLoad);
+      const holders = this.#windows.filter((each) => each.holdsBatches);
       if (holders.length === 0) {
         if (this.#heldBytes > GATEWAY_LIMITS.readMemoryBytes) throw this.#tooLarge();
         break;

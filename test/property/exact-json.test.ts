@@ -2,7 +2,13 @@
 import * as fc from "fast-check";
 import { isInteger, parse } from "lossless-json";
 import { expect, test } from "vitest";
-import { pathTo, type Refuse, readJson, writeJson } from "../../src/core/base/exact-json.ts";
+import {
+  pathTo,
+  type Refuse,
+  readJson,
+  writeJson,
+  writeJsonWithData,
+} from "../../src/core/base/exact-json.ts";
 
 const RUNS = { numRuns: 2_000 };
 const refuse: Refuse = ({ path }) => Object.assign(new Error("refused"), { path });
@@ -18,6 +24,17 @@ const strings = fc
     maxLength: 4,
   })
   .map((parts) => parts.join(""));
+
+/** Unlike Vitest, it takes -0 for 0, as a validator does. */
+function isDeepEqual(a: unknown, b: unknown): boolean {
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return a === b;
+  const keys = Object.getOwnPropertyNames(a);
+  return (
+    Object.getPrototypeOf(a) === Object.getPrototypeOf(b) &&
+    keys.length === Object.getOwnPropertyNames(b).length &&
+    keys.every((key) => isDeepEqual(Reflect.get(a, key), Reflect.get(b, key)))
+  );
+}
 
 function treesOf(leaves: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
   return fc.letrec((tie) => ({
@@ -87,6 +104,9 @@ test("writes the bytes of JSON.stringify, with or without a bigint beside the va
     fc.property(treesOf(leaves), (value) => {
       expect(writeJson([value, 1], refuse)).toBe(JSON.stringify([value, 1]));
       expect(writeJson([value, 1n], refuse)).toBe(JSON.stringify([value, 1]));
+      const { data, text } = writeJsonWithData([value, 1], refuse);
+      expect(text).toBe(JSON.stringify([value, 1]));
+      expect(isDeepEqual(data, JSON.parse(text))).toBe(true);
     }),
     RUNS,
   );

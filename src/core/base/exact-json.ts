@@ -20,7 +20,7 @@ export type Refuse = (refusal: JsonRefusal) => Error;
 
 type Fields = Record<string | number, unknown>;
 
-/** The walks of the fast paths give up here, so that a cycle or deep nesting cannot fill the stack. */
+/** Beyond this depth, reading stops its walk so as not to fill the stack, and writing looks for cycles. */
 const WALK_DEPTH = 200;
 const INTEGER_MAX = 10n ** BigInt(INTEGER_DIGITS_MAX) - 1n;
 const INTEGER_MIN = -INTEGER_MAX;
@@ -29,6 +29,7 @@ const TOO_LONG = {
   found: `an integer of more than ${INTEGER_DIGITS_MAX} digits`,
   expected: "a shorter integer, or a string",
 };
+const CYCLE = { found: "a cycle", expected: "a value that does not contain itself" };
 
 /** Built-in types whose content JSON cannot reach. */
 const OPAQUE = new Set([
@@ -74,11 +75,22 @@ function mayBeRounded(value: unknown, depth: number): boolean {
 function mayHaveRounded(parts: object, depth: number): boolean {
   if (depth > WALK_DEPTH) return true;
   if (Array.isArray(parts)) {
+    if (isLongListOfNumbers(parts)) return false;
     for (let at = 0; at < parts.length; at++) if (mayBeRounded(parts[at], depth)) return true;
     return false;
   }
   for (const key in parts) if (mayBeRounded((parts as Fields)[key], depth)) return true;
   return false;
+}
+
+/** Only safe numbers count. A loop that also meets arrays of objects makes V8 box every number. */
+function isLongListOfNumbers(items: readonly unknown[]): boolean {
+  if (items.length < 8 || typeof items.at(0) !== "number") return false;
+  for (let at = 0; at < items.length; at++) {
+    const item = items[at];
+    if (typeof item !== "number" || !(Math.abs(item) <= Number.MAX_SAFE_INTEGER)) return false;
+  }
+  return true;
 }
 
 /** Turns each integer of 16 or more characters into a string. The text must be valid JSON. */
@@ -148,98 +160,185 @@ function restoreIntegers(rounded: unknown, quoted: unknown, refuse: Refuse): unk
  * `JSON.stringify` would replace by `null` or `{}`, such as NaN or a Set, and a value without any text.
  */
 export function writeJson(value: unknown, refuse: Refuse): string {
-  const text = isOrdinary(value, 0) ? JSON.stringify(value) : new Writer(refuse).write(value);
-  if (text !== undefined) return text;
-  throw refuse({ path: "", found: describe(value), expected: "a value that JSON can represent" });
+  return new Writer(false).write(value, refuse).text;
 }
 
-/** Whether `JSON.stringify` surely loses nothing. It calls no `toJSON`, so that each runs only once. */
-function isOrdinary(value: unknown, depth: number): boolean {
-  if (typeof value === "number") return Number.isFinite(value);
-  if (typeof value !== "object") return typeof value !== "bigint" && typeof value !== "function";
-  if (value === null) return true;
-  if (depth > WALK_DEPTH) return false;
-  const { toJSON } = value as Fields;
-  if (toJSON !== undefined)
-    return toJSON === Date.prototype.toJSON && Number.isFinite((value as Date).valueOf());
-  if (Array.isArray(value)) {
-    for (let at = 0; at < value.length; at++) if (!isOrdinary(value[at], depth + 1)) return false;
-    return true;
-  }
-  if (value.constructor !== Object && typeOf(value) !== "Object") return false;
-  for (const key in value) {
-    const field = (value as Fields)[key];
-    if (typeof field !== "string" && !isOrdinary(field, depth + 1)) return false;
-  }
-  return true;
+/** Also gives what `JSON.parse` makes of the text, for a validator. It may share parts with the value. */
+export function writeJsonWithData(value: unknown, refuse: Refuse): Written {
+  return new Writer(true).write(value, refuse);
 }
 
-/** Applies each `toJSON` and checks the result, in the order of `JSON.stringify`. It writes one value. */
+interface Written {
+  readonly text: string;
+  readonly data: unknown;
+}
+
+/** A refusal whose path is collected while the stack unwinds, so that success costs nothing. */
+class Refused {
+  readonly problem: Omit<JsonRefusal, "path">;
+  /** From the refused part outward. */
+  readonly steps: { readonly parent: object; readonly key: string | number }[] = [];
+
+  constructor(problem: Omit<JsonRefusal, "path">) {
+    this.problem = problem;
+  }
+
+  /** A cycle is noticed only after many rounds, so the path ends where it first closes. */
+  get path(): string {
+    const steps = this.steps.toReversed();
+    const seen = new Set<object>();
+    const end = steps.findIndex(({ parent }) => seen.size === seen.add(parent).size);
+    const kept = this.problem === CYCLE && end >= 0 ? steps.slice(0, end) : steps;
+    return kept.reduce((path, { key }) => pathTo(path, key), "");
+  }
+}
+
+/**
+ * Applies each `toJSON` and checks the result, in the order of `JSON.stringify`. It copies only the
+ * objects and arrays in which something changes. It writes one value.
+ */
 class Writer {
-  readonly #refuse: Refuse;
-  readonly #ancestors: object[] = [];
-  readonly #steps: (string | number)[] = [];
+  /** Whether the data may have nothing that the text lacks, such as an undefined field or a class. */
+  readonly #isExact: boolean;
   #hasBigInt = false;
+  #hasRawJson = false;
+  /** The ancestors beyond `WALK_DEPTH`. Every cycle gets there. */
+  #deepAncestors: Set<object> | undefined;
 
-  constructor(refuse: Refuse) {
-    this.#refuse = refuse;
+  constructor(isExact: boolean) {
+    this.#isExact = isExact;
   }
 
-  write(value: unknown): string | undefined {
-    const data = this.#data(value, "");
-    return this.#hasBigInt ? printData(data) : JSON.stringify(data);
-  }
-
-  /** A copy that has only primitives, arrays and plain objects. */
-  #data(given: unknown, key: string | number): unknown {
-    const value = converted(given, key);
-    if (typeof value === "bigint") {
-      if (value > INTEGER_MAX || value < INTEGER_MIN) throw this.#refusal(TOO_LONG);
-      this.#hasBigInt = true;
+  write(value: unknown, refuse: Refuse): Written {
+    let data: unknown;
+    try {
+      data = this.#data(value, "", 0);
+    } catch (thrown) {
+      throw thrown instanceof Refused ? refuse({ path: thrown.path, ...thrown.problem }) : thrown;
     }
-    if (typeof value === "number" && !Number.isFinite(value)) throw this.#lost(value);
-    if (value === null && typeOf(given) === "Date") throw this.#lost(given);
-    if (typeof value === "function") return undefined;
-    if (typeof value !== "object" || value === null || isRawJson(value)) return value;
-    if (this.#ancestors.includes(value))
-      throw this.#refusal({ found: "a cycle", expected: "a value that does not contain itself" });
-    this.#ancestors.push(value);
-    const copy = Array.isArray(value) ? this.#items(value) : this.#fields(value);
-    this.#ancestors.pop();
-    return copy;
+    const text = this.#hasBigInt ? printData(data) : JSON.stringify(data);
+    if (text === undefined) throw refuse({ path: "", ...lost(value).problem });
+    const isParsed = this.#isExact && (this.#hasBigInt || this.#hasRawJson);
+    return { text, data: isParsed ? JSON.parse(text) : data };
   }
 
-  #items(items: readonly unknown[]): unknown[] {
-    const copy: unknown[] = [];
-    for (let at = 0; at < items.length; at++) copy.push(this.#part(items[at], at));
-    return copy;
-  }
-
-  #fields(fields: object): Fields {
-    if (fields.constructor !== Object && isOpaque(fields)) throw this.#lost(fields);
-    const copy: Fields = { ...fields };
-    for (const key of Object.keys(copy)) copy[key] = this.#part(copy[key], key);
-    return copy;
-  }
-
-  #part(part: unknown, key: string | number): unknown {
-    if (typeof part === "string" || typeof part === "boolean" || part === null) return part;
-    if (Number.isFinite(part)) return part;
-    this.#steps.push(key);
-    const data = this.#data(part, key);
-    this.#steps.pop();
+  #data(given: unknown, key: string | number, depth: number): unknown {
+    const isObject = typeof given === "object" && given !== null;
+    if (isObject && depth <= WALK_DEPTH && (given as Fields)["toJSON"] === undefined) {
+      const type = given.constructor;
+      if (type === Object) return this.#fields(given as Fields, true, depth + 1);
+      if (type === Array && Array.isArray(given)) return this.#items(given, true, depth + 1);
+    }
+    const value = converted(given, key);
+    if (typeof value !== "object" || value === null) return this.#primitive(value, given);
+    if (isRawJson(value)) {
+      this.#hasRawJson = true;
+      return value;
+    }
+    if (value.constructor !== Object && isOpaque(value)) throw lost(value);
+    // The result of a `toJSON` may have one too, which `JSON.stringify` must not find.
+    const isKept = !this.#isExact && (given as Fields)["toJSON"] === undefined;
+    if (depth > WALK_DEPTH) {
+      this.#deepAncestors ??= new Set();
+      if (this.#deepAncestors.has(value)) throw new Refused(CYCLE);
+      this.#deepAncestors.add(value);
+    }
+    const data = Array.isArray(value)
+      ? this.#items(value, isKept, depth + 1)
+      : this.#fields(value as Fields, isKept, depth + 1);
+    this.#deepAncestors?.delete(value);
     return data;
   }
 
-  #lost(value: unknown): Error {
-    const hint = { Set: ", such as an array", Map: ", such as an object" }[typeOf(value)] ?? "";
-    const expected = `a value that JSON can represent${hint}`;
-    return this.#refusal({ found: describe(value), expected });
+  #primitive(value: unknown, given: unknown): unknown {
+    if (typeof value === "bigint") {
+      if (value > INTEGER_MAX || value < INTEGER_MIN) throw new Refused(TOO_LONG);
+      this.#hasBigInt = true;
+    }
+    if (typeof value === "number" && !Number.isFinite(value)) throw lost(value);
+    if (value === null && typeOf(given) === "Date") throw lost(given);
+    return typeof value === "function" || typeof value === "symbol" ? undefined : value;
   }
 
-  #refusal(problem: Omit<JsonRefusal, "path">): Error {
-    return this.#refuse({ path: this.#steps.reduce<string>(pathTo, ""), ...problem });
+  #items(items: unknown[], isKept: boolean, depth: number): unknown[] {
+    let copy = isKept ? items : Array.from(items);
+    if (isLongListOfNumbers(items)) return copy;
+    for (let at = 0; at < items.length; at++) {
+      const item = items[at];
+      if (isFinal(item)) continue;
+      let data: unknown;
+      try {
+        data = this.#data(item, at, depth) ?? null;
+      } catch (thrown) {
+        throw within(items, at, thrown);
+      }
+      if (data === item) continue;
+      if (copy === items) copy = Array.from(items);
+      copy[at] = data;
+    }
+    return copy;
   }
+
+  #fields(fields: Fields, isKept: boolean, depth: number): Fields {
+    let copy = isKept ? fields : { ...fields };
+    let writtenCount = 0;
+    let inherits = false;
+    for (const key in fields) {
+      // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this call from such a loop, but not `Object.hasOwn`.
+      if (!Object.prototype.hasOwnProperty.call(fields, key)) {
+        inherits = true;
+        continue;
+      }
+      writtenCount++;
+      const field = fields[key];
+      if (isFinal(field)) continue;
+      let data: unknown;
+      try {
+        if (field !== undefined) data = this.#data(field, key, depth);
+      } catch (thrown) {
+        throw within(fields, key, thrown);
+      }
+      if (data === undefined) writtenCount--;
+      if (data === field) continue;
+      if (copy === fields) copy = { ...fields };
+      // The property exists, so this sets no prototype even if its name is `__proto__`.
+      copy[key] = data;
+    }
+    if (!this.#isExact) return copy;
+    const isAllWritten = !inherits && Object.getOwnPropertyNames(copy).length === writtenCount;
+    return isAllWritten ? copy : writtenFields(copy);
+  }
+}
+
+/** Whether `JSON.stringify` writes the part as it is. */
+function isFinal(part: unknown): boolean {
+  if (typeof part === "number") return Number.isFinite(part);
+  return typeof part === "string" || typeof part === "boolean" || part === null;
+}
+
+/** Leaves out the fields that are undefined, inherited or not enumerable. */
+function writtenFields(fields: Fields): Fields {
+  let written: Fields = {};
+  for (const key of Object.keys(fields)) {
+    const field = fields[key];
+    if (field === undefined) continue;
+    if (key === "__proto__") written = { ...written, [key]: field };
+    else written[key] = field;
+  }
+  return written;
+}
+
+function within(parent: object, key: string | number, thrown: unknown): unknown {
+  if (thrown instanceof Refused) thrown.steps.push({ parent, key });
+  return thrown;
+}
+
+function lost(value: unknown): Refused {
+  const hint = { Set: ", such as an array", Map: ", such as an object" }[typeOf(value)] ?? "";
+  return new Refused({
+    found: describe(value),
+    expected: `a value that JSON can represent${hint}`,
+  });
 }
 
 /** `JSON.stringify` for data with bigints. */
@@ -262,7 +361,8 @@ function converted(given: unknown, key: string | number): unknown {
     return given;
   const { toJSON } = given as Fields;
   const value: unknown = typeof toJSON === "function" ? toJSON.call(given, String(key)) : given;
-  if (typeof value !== "object" || value === null || value.constructor === Object) return value;
+  if (typeof value !== "object" || value === null) return value;
+  if (value.constructor === Object || Array.isArray(value)) return value;
   return /^(?:Number|String|Boolean|BigInt)$/.test(typeOf(value)) ? value.valueOf() : value;
 }
 

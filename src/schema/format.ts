@@ -1,5 +1,6 @@
 /** What each format implements, and the parts that they share. */
 import { createHash } from "node:crypto";
+import { bufferOf } from "../adapters/system/buffer-of.ts";
 import { SCHEMA_LIMITS } from "../core/model/schema-limits.ts";
 import {
   type CheckOptions,
@@ -10,6 +11,9 @@ import {
   type SchemaDescription,
   SchemaError,
 } from "../core/model/schema-types.ts";
+
+/** The payload begins at `start`. */
+export type Resolver = (bytes: Uint8Array, start?: number) => unknown;
 
 export interface Format<Model> {
   parse(text: string, references: readonly ResolvedReference[]): Model;
@@ -23,7 +27,7 @@ export interface Format<Model> {
   codec(model: Model): SchemaCodec;
   compare(reader: Model, writer: Model, report: Report): void;
   /** Decodes the writer's payloads into values of the reader's schema. */
-  resolver?(reader: Model, writer: Model): (payload: Uint8Array) => unknown;
+  resolver?(reader: Model, writer: Model): Resolver;
 }
 
 /** Collects the differences of one comparison. */
@@ -91,15 +95,13 @@ export function below(step: string | number | readonly [string], thrown: unknown
   return thrown;
 }
 
-export function mapItems<Item, Result>(
-  items: readonly Item[],
-  convert: (item: Item) => Result,
-): Result[] {
-  const results: Result[] = [];
-  try {
-    for (const item of items) results.push(convert(item));
-  } catch (thrown) {
-    throw below(results.length, thrown);
-  }
-  return results;
+/** Up to this length, a loop is faster than a native call. */
+const LOOP_BYTES = 48;
+
+/** The first bytes of an encoder's buffer. */
+export function copyOf(buffer: Uint8Array, length: number): Buffer {
+  const bytes = Buffer.allocUnsafe(length);
+  if (length > LOOP_BYTES) bufferOf(buffer).copy(bytes, 0, 0, length);
+  else for (let at = 0; at < length; at++) bytes[at] = buffer[at]!;
+  return bytes;
 }

@@ -12,7 +12,7 @@ import {
   type SchemaType,
 } from "../core/model/schema-types.ts";
 import { AVRO } from "./avro/format.ts";
-import { type Format, Mismatch, Report } from "./format.ts";
+import { type Format, Mismatch, Report, type Resolver } from "./format.ts";
 import { JSON_SCHEMA } from "./json/format.ts";
 import { PROTOBUF } from "./protobuf/format.ts";
 
@@ -40,12 +40,14 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
     built ??= failAs("INVALID_SCHEMA", () => format.codec(model));
     return built;
   };
-  const resolvers = new WeakMap<ParsedSchema, (payload: Uint8Array) => unknown>();
-  const decode = (payload: Uint8Array, reader: ParsedSchema | undefined): unknown => {
-    if (reader === undefined || format.resolver === undefined) return codec().decode(payload);
+  const resolvers = new WeakMap<ParsedSchema, Resolver>();
+  const resolverFor = (reader: ParsedSchema): Resolver => {
+    let resolver = resolvers.get(reader);
+    if (resolver !== undefined) return resolver;
     if (reader.type !== type) throw new Mismatch(`the record is ${type}, not ${reader.type}`);
-    if (!resolvers.has(reader)) resolvers.set(reader, format.resolver(models.get(reader), model));
-    return resolvers.get(reader)!(payload);
+    resolver = format.resolver!(models.get(reader), model);
+    resolvers.set(reader, resolver);
+    return resolver;
   };
   const parsed: ParsedSchema = {
     type,
@@ -63,9 +65,23 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
       };
       return description;
     },
-    encode: (value, options) => failAs("INVALID_VALUE", () => codec().encode(value, options)),
+    encode(value, options, start) {
+      try {
+        return codec().encode(value, options, start);
+      } catch (thrown) {
+        throw errorOf("INVALID_VALUE", thrown);
+      }
+    },
+    decode(bytes, options, start) {
+      try {
+        if (options?.reader === undefined || format.resolver === undefined)
+          return codec().decode(bytes, options, start);
+        return resolverFor(options.reader)(bytes, start);
+      } catch (thrown) {
+        throw errorOf("UNDECODABLE", thrown);
+      }
+    },
     encodeJson: (json, options) => failAs("INVALID_VALUE", () => codec().encodeJson(json, options)),
-    decode: (payload, options) => failAs("UNDECODABLE", () => decode(payload, options?.reader)),
     decodeJson: (payload) => failAs("UNDECODABLE", () => codec().decodeJson(payload)),
   };
   models.set(parsed, model);
@@ -124,19 +140,22 @@ function checkSize({ references = [], schema }: SchemaSource): void {
   check("the schema with its references", total, "bytes", SCHEMA_LIMITS.totalBytes);
 }
 
-/** Turns whatever a library throws into a `SchemaError`. */
-function failAs<Result>(
-  kind: "INVALID_SCHEMA" | "INVALID_VALUE" | "UNDECODABLE",
-  work: () => Result,
-): Result {
+type Failure = "INVALID_SCHEMA" | "INVALID_VALUE" | "UNDECODABLE";
+
+function failAs<Result>(kind: Failure, work: () => Result): Result {
   try {
     return work();
   } catch (thrown) {
-    if (thrown instanceof SchemaError) throw thrown;
-    if (thrown instanceof Mismatch && kind !== "INVALID_SCHEMA") throw thrown.toError(kind);
-    const { message } = thrown as Error;
-    if (!/call stack size/.test(message)) throw new SchemaError(kind, message);
-    const what = kind === "INVALID_SCHEMA" ? "schema" : "value";
-    throw new SchemaError(kind, `the ${what} is nested too deeply, or contains itself`);
+    throw errorOf(kind, thrown);
   }
+}
+
+/** Turns whatever a library throws into a `SchemaError`. */
+function errorOf(kind: Failure, thrown: unknown): SchemaError {
+  if (thrown instanceof SchemaError) return thrown;
+  if (thrown instanceof Mismatch && kind !== "INVALID_SCHEMA") return thrown.toError(kind);
+  const { message } = thrown as Error;
+  if (!/call stack size/.test(message)) return new SchemaError(kind, message);
+  const what = kind === "INVALID_SCHEMA" ? "schema" : "value";
+  return new SchemaError(kind, `the ${what} is nested too deeply, or contains itself`);
 }

@@ -10,16 +10,27 @@ export type Framed = SchemaId & { readonly payload: Uint8Array };
 
 const ID_MAGIC = 0;
 const GUID_MAGIC = 1;
-const ID_BYTES = 5;
+export const ID_BYTES = 5;
 const GUID_BYTES = 17;
 
 /** Puts byte 0 and the four-byte id before a payload. */
 export function frame(id: number, payload: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(ID_BYTES + payload.length);
+  bytes.set(payload, ID_BYTES);
+  return writeId(id, bytes);
+}
+
+/** Fills the first `ID_BYTES` of a record. */
+export function writeId(id: number, bytes: Buffer): Buffer {
   bytes[0] = ID_MAGIC;
   bytes.writeInt32BE(id, 1);
-  bytes.set(payload, ID_BYTES);
   return bytes;
+}
+
+/** Returns undefined unless the bytes start with byte 0 and an id. */
+export function readId(bytes: Uint8Array): number | undefined {
+  if (bytes[0] !== ID_MAGIC || bytes.length < ID_BYTES) return undefined;
+  return (bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!;
 }
 
 /** Names the schema in a header instead. Protobuf's message indexes move into the header too. */
@@ -51,9 +62,8 @@ export function unframe(data: Uint8Array, header?: Uint8Array | null): Framed | 
 
 function readPrefix(bytes: Uint8Array): Framed | undefined {
   const view = bufferOf(bytes);
-  if (view[0] === ID_MAGIC && view.length >= ID_BYTES) {
-    return { id: view.readInt32BE(1), payload: view.subarray(ID_BYTES) };
-  }
+  const id = readId(view);
+  if (id !== undefined) return { id, payload: view.subarray(ID_BYTES) };
   if (view[0] !== GUID_MAGIC || view.length < GUID_BYTES) return undefined;
   const guid = view
     .toString("hex", 1, GUID_BYTES)
@@ -63,28 +73,31 @@ function readPrefix(bytes: Uint8Array): Framed | undefined {
 
 /** Avro's own encoding of `"bytes"`, which an earlier release wrote: the length, then the bytes. */
 export function withLength(payload: Uint8Array): Buffer {
-  return Buffer.concat([zigzags([payload.length]), payload]);
+  return Buffer.concat([varints([payload.length * 2]), payload]);
 }
 
 /** Returns the payload as it is unless it starts with the length of the rest. */
 export function withoutLength(payload: Uint8Array): Uint8Array {
   for (let size = 1; size <= Math.min(5, payload.length); size++) {
-    const length = zigzags([payload.length - size]);
+    const length = varints([(payload.length - size) * 2]);
     if (Buffer.compare(length, payload.subarray(0, size)) === 0) return payload.subarray(size);
   }
   return payload;
 }
 
-/** The path to a Protobuf message in its file: a count and the indexes, as zigzag varints. */
-export function writeMessageIndexes(indexes: readonly number[]): Uint8Array {
-  if (indexes.length === 1 && indexes[0] === 0) return Uint8Array.of(0);
-  return zigzags([indexes.length, ...indexes]);
+/** The path to a Protobuf message in its file: a count and the indexes, in zigzag form. */
+export function varintsOfIndexes(indexes: readonly number[]): number[] {
+  if (indexes.length === 1 && indexes[0] === 0) return [0];
+  return [indexes.length, ...indexes].map((number) => number * 2);
 }
 
-function zigzags(numbers: readonly number[]): Uint8Array {
+export function writeMessageIndexes(indexes: readonly number[]): Uint8Array {
+  return varints(varintsOfIndexes(indexes));
+}
+
+function varints(numbers: readonly number[]): Uint8Array {
   const bytes: number[] = [];
-  for (const number of numbers) {
-    let rest = number * 2;
+  for (let rest of numbers) {
     for (; rest > 0x7f; rest >>>= 7) bytes.push((rest & 0x7f) | 0x80);
     bytes.push(rest);
   }

@@ -75,24 +75,29 @@ export function byText(a: string, b: string): number {
 }
 
 export function isJsonObject(value: unknown): value is JsonObject {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    !Array.isArray(value) &&
-    !(value instanceof LosslessNumber) &&
-    !ArrayBuffer.isView(value) &&
-    !isDate(value)
+  if (typeof value !== "object" || value === null) return false;
+  if (value.constructor === Object) return true;
+  return !(
+    Array.isArray(value) ||
+    value instanceof LosslessNumber ||
+    ArrayBuffer.isView(value) ||
+    isDate(value)
   );
 }
 
 /** `instanceof` would miss a date from another realm, such as Jest's. */
 export function isDate(value: unknown): value is Date {
-  return Object.prototype.toString.call(value) === "[object Date]";
+  return typeof value === "object" && Object.prototype.toString.call(value) === "[object Date]";
 }
 
 /** Reads a property, but not one that every object inherits, such as `constructor`. */
 export function propertyOf(object: JsonObject, key: string): unknown {
-  return key in Object.prototype && !Object.hasOwn(object, key) ? undefined : object[key];
+  const value = object[key];
+  // All that an object inherits is a function, or its prototype.
+  const mayBeInherited = typeof value === "function" || key === "__proto__";
+  return mayBeInherited && key in Object.prototype && !Object.hasOwn(object, key)
+    ? undefined
+    : value;
 }
 
 /** Sets a property, even one named `__proto__`. */

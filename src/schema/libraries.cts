@@ -5,7 +5,7 @@ exports.load = (name = "") => {
   try {
     switch (name) {
       case "avsc":
-        return require("avsc");
+        return require("avsc/lib/utils.js");
       case "ajvDraft4":
         return require("ajv-draft-04");
       case "ajvDraft6":

@@ -3,7 +3,13 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ParsedSchema, SchemaType } from "../../core/model/schema-types.ts";
 import { parseSchema } from "../../schema/formats.ts";
-import { SCHEMA_ID_HEADERS, unframe, withoutLength } from "../../schema/framing.ts";
+import {
+  ID_BYTES,
+  readId,
+  SCHEMA_ID_HEADERS,
+  unframe,
+  withoutLength,
+} from "../../schema/framing.ts";
 import { abortable } from "../abort.ts";
 import { checkOptional } from "../arguments.ts";
 import { isRegistryFault } from "../errors.ts";
@@ -44,6 +50,11 @@ export type DeserializerFactory<Options = SchemaDeserializerOptions> = <Value = 
   options?: Options,
 ) => SchemaDeserializer<Value>;
 
+/** A schema's id or GUID. */
+type Key = number | string;
+type Context = Partial<DeserializerContext> | undefined;
+type Headers = readonly { readonly key: string; readonly value: Uint8Array | null }[];
+
 const OUTAGE_PAUSE_MS = 1_000;
 
 /** Decodes each record by the schema that it names, in any format. */
@@ -83,31 +94,42 @@ function factory(
     const subjectOf = subjectsBy(options);
     const field = options.isKey === true ? "key" : "value";
     const patience = new OutageWaits(registry.onOutage, type === undefined);
-    const decode = (schema: ParsedSchema, key: number | string, payload: Uint8Array): Value => {
+    const decode = (schema: ParsedSchema, key: Key, bytes: Uint8Array, start: number): Value => {
       if (type !== undefined && schema.type !== type) {
         throw new OttlaError("INVALID_RECORD", `schema ${key} is ${schema.type}, not ${type}`);
       }
       try {
-        return schema.decode(
-          hasLength && schema.isRaw ? withoutLength(payload) : payload,
-          decodeOptions,
-        ) as Value;
+        if (hasLength && schema.isRaw)
+          return schema.decode(withoutLength(bytes.subarray(start)), decodeOptions) as Value;
+        return schema.decode(bytes, decodeOptions, start) as Value;
       } catch (thrown) {
         throw codecError(thrown, `the ${field} does not match schema ${key}`);
       }
     };
+    /** Records come in runs of one schema. */
+    let last: { key: Key; subject: string | undefined; schema: ParsedSchema } | undefined;
+    const lookUp = (key: Key, subject: string | undefined, signal: AbortSignal | undefined) => {
+      const schema = schemas.get(key, subject);
+      if (!(schema instanceof Promise)) last = { key, subject, schema };
+      else if (signal !== undefined)
+        return patience.outlast(schema, () => schemas.get(key, subject), signal);
+      return schema;
+    };
+    const read = (key: Key, bytes: Uint8Array, start: number, context: Context) => {
+      const subject = subjectOf(context?.topic);
+      if (last?.key === key && last.subject === subject)
+        return decode(last.schema, key, bytes, start);
+      const schema = lookUp(key, subject, context?.signal);
+      if (!(schema instanceof Promise)) return decode(schema, key, bytes, start);
+      return schema.then((parsed) => decode(parsed, key, bytes, start));
+    };
     const deserializer: SchemaDeserializer<Value> = (bytes, context) => {
       if (bytes === null) return null;
+      const id = idHeaderOf(field, context?.headers) ? undefined : readId(bytes);
+      // A view of the payload would cost as much as decoding a small one.
+      if (id !== undefined && id >= 0) return read(id, bytes, ID_BYTES, context);
       const { key, payload } = framedOf(field, bytes, context?.headers);
-      const signal = context?.signal;
-      const subject = subjectOf(context?.topic);
-      const schema = schemas.get(key, subject);
-      if (!(schema instanceof Promise)) return decode(schema, key, payload);
-      const loaded =
-        signal === undefined
-          ? schema
-          : patience.outlast(schema, () => schemas.get(key, subject), signal);
-      return loaded.then((parsed) => decode(parsed, key, payload));
+      return read(key, payload, 0, context);
     };
     return deserializer;
   };
@@ -146,18 +168,22 @@ function readerOf({ readerSchema: given }: AvroDeserializerOptions): ParsedSchem
 export function framedOf(
   field: "key" | "value",
   bytes: Uint8Array,
-  headers: readonly { readonly key: string; readonly value: Uint8Array | null }[] = [],
-): { readonly key: number | string; readonly payload: Uint8Array } {
-  const name = SCHEMA_ID_HEADERS[field];
-  const header = headers.findLast(({ key }) => key === name)?.value;
+  headers?: Headers,
+): { readonly key: Key; readonly payload: Uint8Array } {
+  const header = idHeaderOf(field, headers);
   const framed = unframe(bytes, header);
   if (framed !== undefined && "guid" in framed)
     return { key: framed.guid, payload: framed.payload };
   if (framed !== undefined && framed.id >= 0) return { key: framed.id, payload: framed.payload };
   const message = header
-    ? `the header ${name} holds no schema id or GUID`
+    ? `the header ${SCHEMA_ID_HEADERS[field]} holds no schema id or GUID`
     : `the ${field} has no schema id: it does not start with byte 0 and a four-byte id`;
   throw new OttlaError("INVALID_RECORD", message);
+}
+
+function idHeaderOf(field: "key" | "value", headers?: Headers): Uint8Array | null | undefined {
+  if (headers === undefined || headers.length === 0) return undefined;
+  return headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[field])?.value;
 }
 
 /**

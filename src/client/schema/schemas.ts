@@ -37,8 +37,6 @@ export class Schemas {
   /** An id means different schemas in different contexts, so the key includes the subject. */
   readonly #digests: LookupCache<string, { readonly digest: string }>;
   readonly #parsed: LookupCache<string, ParsedSchema>;
-  /** Records come in runs of one schema. */
-  #last: { key: number | string; subject: string | undefined; name: string } | undefined;
 
   constructor(registry: SchemaRegistry) {
     this.#registry = registry;
@@ -51,9 +49,7 @@ export class Schemas {
    * schema is not cached.
    */
   get(key: number | string, subject: string | undefined): ParsedSchema | Promise<ParsedSchema> {
-    if (this.#last?.key !== key || this.#last.subject !== subject)
-      this.#last = { key, subject, name: `${key} ${subject ?? ""}` };
-    const known = this.#digests.get(this.#last.name, async () => {
+    const known = this.#digests.get(`${key} ${subject ?? ""}`, async () => {
       const source = await this.#fetch(key, subject);
       const digest = keyOf(JSON.stringify(source));
       await this.#parsed.get(digest, async () => parse(source, `schema ${key}`));

@@ -1,8 +1,9 @@
 /** Serializers for Confluent's wire format. */
 
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ParsedSchema, SchemaType } from "../../core/model/schema-types.ts";
-import { frame, withLength } from "../../schema/framing.ts";
+import { frame, ID_BYTES, withLength, writeId } from "../../schema/framing.ts";
 import { checkArray, checkOptional, checkString, invalidArgument } from "../arguments.ts";
 import type { RecordContext } from "../serializers.ts";
 import { LookupCache } from "./cache.ts";
@@ -136,9 +137,9 @@ class Writers {
 
   encode({ id, schema }: Writer, value: unknown): Buffer {
     try {
-      const payload = schema.encode(value, this.#options);
-      const hasLength = this.#options.bytesLengthPrefix === true && schema.isRaw;
-      return frame(id, hasLength ? withLength(payload) : payload);
+      if (schema.isRaw && this.#options.bytesLengthPrefix === true)
+        return frame(id, withLength(schema.encode(value)));
+      return writeId(id, bufferOf(schema.encode(value, this.#options, ID_BYTES)));
     } catch (thrown) {
       const field = this.#options.isKey === true ? "key" : "value";
       throw codecError(thrown, `the ${field} does not match schema ${id}`);

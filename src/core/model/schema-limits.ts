@@ -19,6 +19,8 @@ export const SCHEMA_LIMITS = {
   valueBytes: 16 * MIB,
   /** A job that decodes or encodes ends with the value that takes its answer to this size. */
   answerBytes: MIB,
+  /** The largest buffer that an encoder keeps for its next value. */
+  spareBytes: MIB,
   workerHeapMb: 256,
   /** CPU time. */
   workerJobMs: 5_000,

@@ -78,13 +78,20 @@ export interface EncodeOptions {
   readonly like?: Uint8Array | undefined;
 }
 
+export interface DecodeOptions {
+  /** Avro only: the value has this schema's fields, defaults and types. */
+  readonly reader?: ParsedSchema | undefined;
+}
+
 /**
  * Converts between values and payloads. A payload is what follows the schema id in a record, so
  * for Protobuf it starts with the message indexes. Every method throws a `SchemaError`.
  */
 export interface SchemaCodec {
-  encode(value: unknown, options?: EncodeOptions): Uint8Array;
-  decode(payload: Uint8Array): unknown;
+  /** The payload begins at `start`. The caller must fill the bytes before it, which saves a copy. */
+  encode(value: unknown, options?: EncodeOptions, start?: number): Uint8Array;
+  /** The payload begins at `start`. */
+  decode(bytes: Uint8Array, options?: DecodeOptions, start?: number): unknown;
   /** Like `encode`, from JSON text. Every digit of a number is kept. */
   encodeJson(json: string, options?: EncodeOptions): Uint8Array;
   /** Like `decode`, to compact JSON text that `encodeJson` accepts. */
@@ -98,8 +105,6 @@ export interface ParsedSchema extends SchemaCodec {
   describe(options?: DescribeOptions): SchemaDescription;
   /** Avro only: the text with the types of its references defined in it. */
   inlined(): string | undefined;
-  /** Avro only: with a `reader`, the value has that schema's fields, defaults and types. */
-  decode(payload: Uint8Array, options?: { readonly reader?: ParsedSchema | undefined }): unknown;
 }
 
 export type SchemaErrorKind =

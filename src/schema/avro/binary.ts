@@ -1,122 +1,98 @@
 /**
- * Avro's binary encoding, by avsc. avsc generates code from names, so it gets a schema with the same
- * encoding and none of the user's names: types are T0, T1, ..., fields are f0, f1, ..., an enum is
- * its index, and a map is an array of `{ k, v }`.
+ * Avro's primitive values, by the cursor of avsc. The types of avsc cannot serve: they make code of
+ * a schema's names, refuse a long beyond 2^53, and trust the count of an array.
  */
-import type { Schema, Type } from "avsc";
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
-import { Mismatch } from "../format.ts";
-import { library } from "../library.ts";
-import { type AvroType, isNamed } from "./model.ts";
+import { copyOf, Mismatch } from "../format.ts";
+import { numberIfSafe } from "../json-text.ts";
+import { type Libraries, library, type Tap } from "../library.ts";
 
-/** The parts of avsc that read an array. */
-interface Tap {
-  readLong(): number;
-}
-interface Reader {
-  _read(tap: Tap): unknown;
-}
+export type Write = (tap: Tap, value: unknown) => void;
+export type Read = (tap: Tap) => unknown;
 
-export class AvroBinary {
-  readonly #names = new Map<AvroType, string>();
-  readonly #type: Type;
+export interface Layout {
   /** Confluent's clients write the schema `"bytes"` without Avro's length. */
-  readonly #isRaw: boolean;
-  #itemsLeft = 0;
+  readonly isRaw?: boolean;
+  /** For a reader's defaults, which are never stored, and so are not rounded to 32 bits. */
+  readonly hasWideFloats?: boolean;
+}
 
-  constructor(root: AvroType) {
-    this.#isRaw = root.kind === "bytes";
-    const { Type, types } = library("avsc");
-    const long = types.LongType.__with({
-      fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
-      toBuffer: (value: bigint) => {
-        const bytes = Buffer.allocUnsafe(8);
-        bytes.writeBigInt64LE(value);
-        return bytes;
-      },
-      fromJSON: BigInt,
-      toJSON: Number,
-      isValid: (value: unknown) => typeof value === "bigint",
-      compare: (a: bigint, b: bigint) => Number(a - b),
-    });
-    this.#type = Type.forSchema(this.#anonymous(root) as Schema, {
-      wrapUnions: true,
-      omitRecordMethods: true,
-      registry: { long },
-      typeHook: (schema, options) => {
-        if ((schema as { type?: unknown }).type !== "array") return undefined;
-        const array = new types.ArrayType(schema, options);
-        const items = array.itemsType as unknown as Reader;
-        return Object.create(array, {
-          _read: { value: (tap: Tap) => this.#readArray(tap, items) },
-        });
-      },
-    });
+/** avsc doubles a long as a number, which is exact only below this. */
+const EXACT_LONGS = 2 ** 52;
+const FIRST_BUFFER_BYTES = 1024;
+
+/** Absent while it is in use, because a getter of the value may encode another value. */
+let spare: Tap | undefined;
+let itemsLeft = 0;
+let TapClass: Libraries["avsc"]["Tap"] | undefined;
+
+/** The payload begins at `start` in the result. */
+export function encodeWith(write: Write, value: unknown, start = 0): Buffer {
+  const tap = spare ?? tapOf(Buffer.allocUnsafeSlow(FIRST_BUFFER_BYTES));
+  spare = undefined;
+  for (;;) {
+    tap.pos = start;
+    write(tap, value);
+    // Past the end of its buffer, a tap only counts.
+    if (tap.isValid()) break;
+    tap.buf = Buffer.allocUnsafeSlow(tap.pos);
   }
+  if (tap.buf.length > SCHEMA_LIMITS.spareBytes) return tap.buf.subarray(0, tap.pos);
+  spare = tap;
+  return copyOf(tap.buf, tap.pos);
+}
 
-  /** The key under which avsc holds a value of this branch of a union. */
-  keyOf(branch: AvroType): string {
-    return this.#names.get(branch) ?? branch.kind;
+export function decodeWith(read: Read, bytes: Uint8Array, start = 0): unknown {
+  // A default is decoded in the middle of a record, and does not count against it.
+  const outerItemsLeft = itemsLeft;
+  itemsLeft = bytes.length - start + SCHEMA_LIMITS.emptyItems;
+  const tap = tapOf(bufferOf(bytes), start);
+  let value: unknown;
+  try {
+    value = read(tap);
+  } catch (thrown) {
+    // Past the end of its buffer, a tap reads zeros and undefined, which can cause any error.
+    if (tap.isValid()) throw thrown;
   }
+  itemsLeft = outerItemsLeft;
+  if (tap.pos === bytes.length) return value;
+  throw new Mismatch(
+    tap.isValid()
+      ? `${bytes.length - tap.pos} bytes are left after the last field of the schema`
+      : "the record ends before all fields of the schema are read",
+  );
+}
 
-  write(value: unknown): Buffer {
-    return this.#isRaw ? (value as Buffer) : this.#type.toBuffer(value);
-  }
+function tapOf(bytes: Buffer, start = 0): Tap {
+  TapClass ??= library("avsc").Tap;
+  return new TapClass(bytes, start);
+}
 
-  read(payload: Uint8Array): unknown {
-    if (this.#isRaw) return Buffer.from(payload);
-    this.#itemsLeft = payload.length + SCHEMA_LIMITS.emptyItems;
-    const bytes = bufferOf(payload);
-    const { offset, value } = this.#type.decode(bytes);
-    if (offset < 0) throw new Mismatch("the record ends before all fields of the schema are read");
-    if (offset === bytes.length) return value;
-    throw new Mismatch(
-      `${bytes.length - offset} bytes are left after the last field of the schema`,
-    );
-  }
+/** The number of items in the next block of an array or a map. Zero ends it. */
+export function readCount(tap: Tap): number {
+  const count = tap.readLong();
+  // A negative count is followed by the block's size in bytes.
+  if (count < 0) tap.readLong();
+  // Five corrupt bytes could otherwise fill the heap.
+  itemsLeft -= Math.abs(count);
+  if (itemsLeft >= 0) return Math.abs(count);
+  throw new Mismatch("an array claims more items than the record can hold");
+}
 
-  /** avsc trusts an array's count, so five corrupt bytes would make it fill the heap. */
-  #readArray(tap: Tap, items: Reader): unknown[] {
-    const values: unknown[] = [];
-    for (let count = tap.readLong(); count !== 0; count = tap.readLong()) {
-      // A negative count is followed by the block's size in bytes.
-      if (count < 0) tap.readLong();
-      this.#itemsLeft -= Math.abs(count);
-      if (!(this.#itemsLeft >= 0))
-        throw new Mismatch("an array claims more items than the record can hold");
-      for (let left = Math.abs(count); left > 0; left--) values.push(items._read(tap));
-    }
-    return values;
-  }
+export function readLong(tap: Tap): number | bigint {
+  const start = tap.pos;
+  const number = tap.readLong();
+  if (Math.abs(number) < EXACT_LONGS) return number;
+  tap.pos = start;
+  return numberIfSafe(tap.unpackLongBytes().readBigInt64LE());
+}
 
-  #anonymous(type: AvroType): unknown {
-    if (type.kind === "union") return type.branches.map((branch) => this.#anonymous(branch));
-    if (type.kind === "array") return { type: "array", items: this.#anonymous(type.items) };
-    if (!isNamed(type) && type.kind !== "map") return type.kind;
-    const known = this.#names.get(type);
-    if (known !== undefined) return known;
-    const name = `T${this.#names.size}`;
-    this.#names.set(type, name);
-    if (type.kind === "fixed") return { type: "fixed", name, size: type.size };
-    return { type: "record", name, fields: this.#fields(type, name) };
-  }
-
-  /** Enums and maps are wrapped in a record, so that a union can tell them from ints and arrays. */
-  #fields(type: AvroType, name: string): unknown[] {
-    if (type.kind === "record") {
-      const fields = [...type.fields.values()];
-      return fields.map((field, index) => ({
-        name: `f${index}`,
-        type: this.#anonymous(field.type),
-      }));
-    }
-    if (!("items" in type)) return [{ name: "index", type: "int" }];
-    const fields = [
-      { name: "k", type: "string" },
-      { name: "v", type: this.#anonymous(type.items) },
-    ];
-    const items = { type: "record", name: `${name}Entry`, fields };
-    return [{ name: "entries", type: { type: "array", items } }];
+export function writeLong(tap: Tap, long: number | bigint): void {
+  if (typeof long === "number" && Math.abs(long) < EXACT_LONGS) tap.writeLong(long);
+  else {
+    const bytes = Buffer.allocUnsafe(8);
+    bytes.writeBigInt64LE(BigInt(long));
+    tap.packLongBytes(bytes);
   }
 }

@@ -3,26 +3,26 @@
 import { errorAt } from "../../core/model/schema-types.ts";
 import { Mismatch } from "../format.ts";
 import { isJsonObject, propertyOf } from "../json-text.ts";
-import { type AvroSchema, type AvroType, branchName, simpleName } from "./model.ts";
-import { AvroValues } from "./values.ts";
-
-const DEFAULTS = new AvroValues("default", branchName);
+import { encodeWith } from "./binary.ts";
+import { type AvroSchema, type AvroType, simpleName } from "./model.ts";
+import { AvroWriters } from "./write.ts";
 
 export function checkDefaults({ defined }: AvroSchema): void {
+  const writers = new AvroWriters("default");
   for (const type of defined) {
     for (const field of type.kind === "record" ? type.fields.values() : []) {
       const mismatch =
-        field.default === undefined ? undefined : mismatchOf(field.type, field.default);
-      if (mismatch === undefined || passesInJava(field.type, field.default)) continue;
+        field.default === undefined ? undefined : mismatchOf(writers, field.type, field.default);
+      if (mismatch === undefined || passesInJava(writers, field.type, field.default)) continue;
       const problem = `the default does not fit the field's type: ${mismatch.toError("INVALID_VALUE").message}`;
       throw errorAt("INVALID_SCHEMA", `${simpleName(type.name)}.${field.name}`, problem);
     }
   }
 }
 
-function mismatchOf(type: AvroType, value: unknown): Mismatch | undefined {
+function mismatchOf(writers: AvroWriters, type: AvroType, value: unknown): Mismatch | undefined {
   try {
-    DEFAULTS.toWire(type, value);
+    encodeWith(writers.of(type), value);
     return undefined;
   } catch (thrown) {
     if (thrown instanceof Mismatch) return thrown;
@@ -31,19 +31,20 @@ function mismatchOf(type: AvroType, value: unknown): Mismatch | undefined {
 }
 
 /** Java takes any string as the default of an enum, of bytes and of a fixed type. */
-function passesInJava(type: AvroType, value: unknown): boolean {
+function passesInJava(writers: AvroWriters, type: AvroType, value: unknown): boolean {
   switch (type.kind) {
     case "enum":
     case "bytes":
     case "fixed":
       return typeof value === "string";
     case "union":
-      return type.branches.some((branch) => passesInJava(branch, value));
+      return type.branches.some((branch) => passesInJava(writers, branch, value));
     case "array":
-      return Array.isArray(value) && value.every((item) => passesInJava(type.items, item));
+      return Array.isArray(value) && value.every((item) => passesInJava(writers, type.items, item));
     case "map":
       return (
-        isJsonObject(value) && Object.values(value).every((item) => passesInJava(type.items, item))
+        isJsonObject(value) &&
+        Object.values(value).every((item) => passesInJava(writers, type.items, item))
       );
     case "record":
       return (
@@ -53,10 +54,10 @@ function passesInJava(type: AvroType, value: unknown): boolean {
           // The field's own default is checked with its record.
           return given === undefined
             ? field.default !== undefined
-            : passesInJava(field.type, given);
+            : passesInJava(writers, field.type, given);
         })
       );
     default:
-      return mismatchOf(type, value) === undefined;
+      return mismatchOf(writers, type, value) === undefined;
   }
 }

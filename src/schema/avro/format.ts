@@ -2,22 +2,21 @@ import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
 import { SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
 import { isDeeperThan, parseJson, printJson } from "../json-text.ts";
-import { AvroBinary } from "./binary.ts";
+import { decodeWith, encodeWith } from "./binary.ts";
 import { compareAvro } from "./compare.ts";
 import { checkDefaults } from "./defaults.ts";
 import { meaningOf } from "./meaning.ts";
-import { type AvroSchema, type AvroType, isNamed, namedTypesOf } from "./model.ts";
+import { type AvroSchema, isNamed, namedTypesOf } from "./model.ts";
 import { parseAvro } from "./parse.ts";
 import { printAvro } from "./print.ts";
-import { resolvingDecoder } from "./resolve.ts";
-import { AvroValues } from "./values.ts";
+import { AvroReaders } from "./read.ts";
+import { AvroWriters } from "./write.ts";
 
 export const AVRO: Format<AvroSchema> = {
   parse: parseAvro,
   compare: compareAvro,
-  resolver: resolvingDecoder,
   inline: ({ root }) => printAvro({ root, defined: namedTypesOf(root) }, false),
-  isRaw: ({ root }) => root.kind === "bytes",
+  isRaw,
 
   check(schema) {
     if (schema.badName !== undefined) throw schema.badName;
@@ -44,16 +43,26 @@ export const AVRO: Format<AvroSchema> = {
     };
   },
 
-  codec({ root }) {
-    const binary = new AvroBinary(root);
-    const keyOfBranch = (branch: AvroType): string => binary.keyOf(branch);
-    const values = new AvroValues("value", keyOfBranch);
-    const json = new AvroValues("json", keyOfBranch);
+  codec(schema) {
+    const layout = { isRaw: isRaw(schema) };
+    const write = new AvroWriters("value", layout).of(schema.root);
+    const writeJson = new AvroWriters("json", layout).of(schema.root);
+    const read = new AvroReaders("value", layout).of(schema.root);
+    const readJson = new AvroReaders("json", layout).of(schema.root);
     return {
-      encode: (value) => binary.write(values.toWire(root, value)),
-      decode: (payload) => values.fromWire(root, binary.read(payload)),
-      encodeJson: (text) => binary.write(json.toWire(root, parseJson(text, "value"))),
-      decodeJson: (payload) => printJson(json.fromWire(root, binary.read(payload))),
+      encode: (value, _, start) => encodeWith(write, value, start),
+      decode: (bytes, _, start) => decodeWith(read, bytes, start),
+      encodeJson: (text) => encodeWith(writeJson, parseJson(text, "value")),
+      decodeJson: (payload) => printJson(decodeWith(readJson, payload)),
     };
   },
+
+  resolver(reader, writer) {
+    const read = new AvroReaders("value", { isRaw: isRaw(writer) }).of(reader.root, writer.root);
+    return (bytes, start) => decodeWith(read, bytes, start);
+  },
 };
+
+function isRaw({ root }: AvroSchema): boolean {
+  return root.kind === "bytes";
+}

@@ -1,6 +1,4 @@
-/** Converts between a user's values and the form that `AvroBinary` reads and writes. */
-import { LosslessNumber } from "lossless-json";
-import { below, Mismatch, mapItems } from "../format.ts";
+/** Which of a user's values belong to a type, and which branch of a union a value means. */
 import {
   integerOf,
   isDate,
@@ -10,11 +8,9 @@ import {
   numberIfSafe,
   numberOf,
   propertyOf,
-  setProperty,
-  shortestFloat,
-  shown,
 } from "../json-text.ts";
-import { decimalBytes, decimalText } from "./decimal.ts";
+import { internalized } from "../objects.ts";
+import { decimalBytes } from "./decimal.ts";
 import {
   type AvroField,
   type AvroRecord,
@@ -29,15 +25,9 @@ import {
 /** JavaScript values, parsed JSON, or a field's default, in which even a decimal is a byte string. */
 export type Notation = "value" | "json" | "default";
 
-interface MapEntry {
-  readonly k: string;
-  readonly v: unknown;
-}
-
-interface Choice {
-  readonly branch: AvroType;
-  readonly value: unknown;
-}
+/** Returns the value as it is written, or undefined if it is not of the type. */
+type Check = (value: unknown) => unknown;
+type Fits = (value: unknown) => boolean;
 
 const DAY_MS = 86_400_000;
 const TICKS_PER_MS = new Map<unknown, bigint>([
@@ -48,252 +38,185 @@ const TICKS_PER_MS = new Map<unknown, bigint>([
 const NOT_FINITE: readonly unknown[] = ["NaN", "Infinity", "-Infinity"];
 
 export class AvroValues {
-  readonly #notation: Notation;
-  readonly #keyOf: (branch: AvroType) => string;
+  readonly notation: Notation;
+  /** A named type can be a branch of many unions. */
+  readonly #fits = new Map<AvroType, Fits>();
 
-  constructor(notation: Notation, keyOf: (branch: AvroType) => string) {
-    this.#notation = notation;
-    this.#keyOf = keyOf;
+  constructor(notation: Notation) {
+    this.notation = notation;
   }
 
-  /** Checks a value and converts it for writing. Throws a `Mismatch`. */
-  toWire(type: AvroType, value: unknown): unknown {
-    if (type.kind === "union") return this.#unionToWire(type, value);
-    if (type.kind === "record" && isJsonObject(value)) return this.#recordToWire(type, value);
-    if (type.kind === "array" && Array.isArray(value)) {
-      return mapItems(value, (item) => this.toWire(type.items, item));
-    }
-    if (type.kind === "map" && isJsonObject(value)) {
-      const pairs = value instanceof Map ? [...value] : Object.entries(value);
-      const entries = pairs.map(([key, item]): MapEntry => {
-        try {
-          return { k: String(key), v: this.toWire(type.items, item) };
-        } catch (thrown) {
-          throw below([String(key)], thrown);
-        }
-      });
-      return { entries };
-    }
-    const scalar = this.#scalar(type, value);
-    if (scalar !== undefined) return scalar;
-    throw new Mismatch(`expected ${this.#expected(type)}, but got ${shown(value)}`);
-  }
-
-  fromWire(type: AvroType, wire: unknown): unknown {
+  /** For a type without parts. An enum's symbol becomes its index. */
+  checkOf(type: AvroType): Check {
     switch (type.kind) {
-      case "long":
-        return numberIfSafe(wire as bigint);
+      case "null":
+        return (value) => (value === null ? null : undefined);
+      case "boolean":
+        return (value) => (typeof value === "boolean" ? value : undefined);
+      case "string":
+        return (value) => (typeof value === "string" ? value : undefined);
+      case "int":
+      case "long": {
+        const limit = type.kind === "int" ? 2 ** 31 : 2 ** 63;
+        const { logicalType } = type.properties;
+        return (value) => {
+          const integer = wholeNumberOf(value, logicalType);
+          return integer !== undefined && integer >= -limit && integer < limit
+            ? integer
+            : undefined;
+        };
+      }
       case "float":
       case "double":
-        if (this.#notation === "value") return wire;
-        if (!Number.isFinite(wire)) return String(wire);
-        return type.kind === "float" ? shortestFloat(wire as number) : wire;
-      case "bytes":
-      case "fixed": {
-        const decimal = decimalOf(type);
-        const text = decimal && decimalText(wire as Buffer, decimal);
-        if (this.#notation === "value") return text ?? wire;
-        return text === undefined ? (wire as Buffer).toString("latin1") : new LosslessNumber(text);
-      }
+        if (this.notation === "value") return numberOf;
+        return (value) => (NOT_FINITE.includes(value) ? Number(value) : numberOf(value));
       case "enum": {
-        const { index } = wire as { index: number };
-        if (type.symbols[index] !== undefined) return type.symbols[index];
-        throw new Mismatch(`the enum ${type.name} has no symbol at index ${index}`);
+        const indexes = new Map<unknown, number>(type.symbols.map((symbol, at) => [symbol, at]));
+        return (value) => indexes.get(value);
       }
-      case "array":
-        return mapItems(wire as unknown[], (item) => this.fromWire(type.items, item));
-      case "map": {
-        const { entries } = wire as { entries: MapEntry[] };
-        return Object.fromEntries(
-          mapItems(entries, ({ k, v }) => [k, this.fromWire(type.items, v)]),
-        );
+      case "bytes":
+        return this.#bytesCheck(type, undefined);
+      case "fixed": {
+        const check = this.#bytesCheck(type, type.size);
+        return (value) => {
+          const bytes = check(value);
+          return bytes?.length === type.size ? bytes : undefined;
+        };
       }
-      case "record":
-        return this.#recordFromWire(type, wire as JsonObject);
-      case "union":
-        return wire === null ? null : this.#unionFromWire(type, wire as JsonObject);
       default:
-        return wire;
+        return () => undefined;
     }
   }
 
-  #recordToWire(type: AvroRecord, value: JsonObject): JsonObject {
-    const unknown = this.#unknownKey(type, value);
-    if (unknown !== undefined) {
-      const fields = listed([...type.fields.keys()]);
-      throw below(
-        unknown,
-        new Mismatch(`${type.name} has no such field; its fields are ${fields}`),
-      );
-    }
-    const wire: JsonObject = {};
-    let index = 0;
-    for (const field of type.fields.values()) {
-      try {
-        wire[`f${index++}`] = this.#fieldToWire(field, propertyOf(value, field.name));
-      } catch (thrown) {
-        throw below(field.name, thrown);
+  #bytesCheck(type: AvroType, size: number | undefined): (value: unknown) => Buffer | undefined {
+    const decimal = decimalOf(type);
+    return (value) => {
+      if (Buffer.isBuffer(value)) return value;
+      if (ArrayBuffer.isView(value))
+        return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+      const isText = typeof value === "string";
+      if (
+        decimal !== undefined &&
+        (isText ? this.notation !== "default" : numberOf(value) !== undefined)
+      ) {
+        return decimalBytes(String(value), decimal, size);
       }
-    }
-    return wire;
-  }
-
-  #fieldToWire(field: AvroField, value: unknown): unknown {
-    if (value !== undefined) return this.toWire(field.type, value);
-    if (!isOptional(field)) throw new Mismatch("the field is missing, and it has no default");
-    return new AvroValues("default", this.#keyOf).toWire(field.type, field.default ?? null);
+      if (!isText || this.notation === "value" || /[\u0100-\uffff]/.test(value)) return undefined;
+      return Buffer.from(value, "latin1");
+    };
   }
 
   /** An unknown field is an error because its value would be lost. Avro ignores one in a default. */
-  #unknownKey(type: AvroRecord, value: JsonObject): string | undefined {
-    if (this.#notation === "default") return undefined;
-    return Object.keys(value).find((key) => !type.fields.has(key) && value[key] !== undefined);
-  }
-
-  #recordFromWire(type: AvroRecord, wire: JsonObject): JsonObject {
-    const value: JsonObject = {};
-    let index = 0;
-    for (const field of type.fields.values()) {
-      try {
-        setProperty(value, field.name, this.fromWire(field.type, wire[`f${index++}`]));
-      } catch (thrown) {
-        throw below(field.name, thrown);
+  unknownKeyOf({ fields }: AvroRecord): (value: JsonObject) => string | undefined {
+    if (this.notation === "default") return () => undefined;
+    const names = [...fields.keys()].map(internalized);
+    return (value) => {
+      let next = 0;
+      for (const key in value) {
+        // Comparing with the schema's order is cheaper than a lookup.
+        if (next < names.length && key === names[next]) next++;
+        else if (!fields.has(key) && value[key] !== undefined && Object.hasOwn(value, key))
+          return key;
       }
-    }
-    return value;
+      return undefined;
+    };
   }
 
-  #unionToWire(type: AvroUnion, given: unknown): unknown {
-    const choices = this.#choices(type, given);
-    if (choices.length === 0) {
-      // If only one branch can be meant, its own error is more precise.
-      const meant = type.branches.filter(({ kind }) =>
-        isJsonObject(given) ? kind === "record" : kind !== "null",
-      );
-      if (meant.length === 1) choices.push({ branch: meant[0]!, value: given });
-    }
-    let failure: unknown;
-    for (const { branch, value } of choices) {
-      try {
-        return branch.kind === "null"
-          ? null
-          : { [this.#keyOf(branch)]: this.toWire(branch, value) };
-      } catch (thrown) {
-        if (!(thrown instanceof Mismatch)) throw thrown;
-        failure ??= thrown;
-      }
-    }
-    throw failure ?? new Mismatch(`expected one of ${typeName(type)}, but got ${shown(given)}`);
+  /** Judges a value by its outermost level. */
+  fitsOf(type: AvroType): Fits {
+    if (!this.#fits.has(type)) this.#fits.set(type, this.#makeFits(type));
+    return this.#fits.get(type)!;
   }
 
-  /** The value is bare unless writing it again would select another branch. */
-  #unionFromWire(type: AvroUnion, wire: JsonObject): unknown {
-    const branch = type.branches.find((each) => wire[this.#keyOf(each)] !== undefined)!;
-    const value = this.fromWire(branch, wire[this.#keyOf(branch)]);
-    const [first] = this.#choices(type, value);
-    const bare = first === undefined || (first.branch === branch && Object.is(first.value, value));
-    return bare ? value : { [branchName(branch)]: value };
-  }
-
-  /** The branches that a value may mean, judged by its outermost level. `{ branch: value }` is first. */
-  #choices({ branches }: AvroUnion, value: unknown): Choice[] {
-    const choices = branches
-      .filter((branch) => this.#fits(branch, value))
-      .map((branch) => ({ branch, value }));
-    const keys = isJsonObject(value) ? Object.keys(value) : [];
-    if (keys.length !== 1) return choices;
-    const inner = (value as JsonObject)[keys[0]!];
-    const branch =
-      branches.find((each) => branchName(each) === keys[0]) ??
-      branches.find((each) => choices.length === 0 && simpleName(branchName(each)) === keys[0]);
-    if (branch === undefined || (choices.length > 0 && !this.#fits(branch, inner))) return choices;
-    return [{ branch, value: inner }, ...choices];
-  }
-
-  #fits(type: AvroType, value: unknown): boolean {
-    if (type.kind === "array") return Array.isArray(value);
-    if (type.kind === "map") return isJsonObject(value);
+  #makeFits(type: AvroType): Fits {
+    if (type.kind === "array") return Array.isArray;
+    if (type.kind === "map") return isJsonObject;
     if (type.kind === "record") {
-      if (!isJsonObject(value) || this.#unknownKey(type, value) !== undefined) return false;
-      return [...type.fields.values()].every(
-        (field) => propertyOf(value, field.name) !== undefined || isOptional(field),
-      );
+      const unknownKey = this.unknownKeyOf(type);
+      const required = [...type.fields.values()]
+        .filter((field) => !isOptional(field))
+        .map(({ name }) => internalized(name));
+      return (value) =>
+        isJsonObject(value) &&
+        unknownKey(value) === undefined &&
+        required.every((name) => propertyOf(value, name) !== undefined);
     }
-    try {
-      return this.#scalar(type, value) !== undefined;
-    } catch {
-      return false;
-    }
+    const check = this.checkOf(type);
+    return (value) => {
+      try {
+        return check(value) !== undefined;
+      } catch {
+        return false;
+      }
+    };
   }
 
-  /** Returns undefined if the value is not of this type. */
-  #scalar(type: AvroType, value: unknown): unknown {
-    switch (type.kind) {
-      case "null":
-        return value === null ? null : undefined;
-      case "boolean":
-      case "string":
-        return typeof value === type.kind ? value : undefined;
-      case "int":
-      case "long": {
-        const integer = isDate(value)
-          ? ticksOf(value, type.properties["logicalType"])
-          : integerOf(value);
-        if (integer === undefined) return undefined;
-        if (BigInt.asIntN(type.kind === "int" ? 32 : 64, integer) !== integer) return undefined;
-        return type.kind === "int" ? Number(integer) : integer;
-      }
-      case "float":
-      case "double":
-        return this.#notation !== "value" && NOT_FINITE.includes(value)
-          ? Number(value)
-          : numberOf(value);
-      case "enum": {
-        const index = type.symbols.indexOf(value as string);
-        return index < 0 ? undefined : { index };
-      }
-      case "bytes":
-        return this.#bytes(type, value, undefined);
-      case "fixed": {
-        const bytes = this.#bytes(type, value, type.size);
-        return bytes?.length === type.size ? bytes : undefined;
-      }
-      default:
-        return undefined;
-    }
-  }
-
-  #bytes(type: AvroType, value: unknown, size: number | undefined): Buffer | undefined {
-    if (ArrayBuffer.isView(value))
-      return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
-    const decimal = decimalOf(type);
-    const isText = typeof value === "string";
-    if (
-      decimal !== undefined &&
-      (isText ? this.#notation !== "default" : numberOf(value) !== undefined)
-    ) {
-      return decimalBytes(String(value), decimal, size);
-    }
-    if (!isText || this.#notation === "value" || /[\u0100-\uffff]/.test(value)) return undefined;
-    return Buffer.from(value, "latin1");
-  }
-
-  #expected(type: AvroType): string {
+  expected(type: AvroType): string {
     if (type.kind === "enum") return `one of ${listed(type.symbols)}`;
+    if (type.kind === "union") return `one of ${typeName(type)}`;
     if (type.kind === "int") return "an int (a whole number of 32 bits)";
     if (type.kind === "long") {
-      return `a long (a whole number of 64 bits${this.#notation === "value" ? "; beyond 2^53, a bigint" : ""})`;
+      return `a long (a whole number of 64 bits${this.notation === "value" ? "; beyond 2^53, a bigint" : ""})`;
     }
     if (decimalOf(type) !== undefined) return "a decimal number";
     if (type.kind !== "bytes" && type.kind !== "fixed") return typeName(type);
-    const form = this.#notation === "value" ? "a Uint8Array" : "a string of code points up to 255";
+    const form = this.notation === "value" ? "a Uint8Array" : "a string of code points up to 255";
     return `${type.kind === "fixed" ? `${type.size} ` : ""}bytes (${form})`;
   }
 }
 
-function isOptional({ default: fallback, type }: AvroField): boolean {
+/** A value means the branch that it names as `{ branch: value }`, or else the first that it fits. */
+export class Branches {
+  readonly #fits: readonly Fits[];
+  readonly #byName = new Map<string, number>();
+  readonly #bySimpleName = new Map<string, number>();
+
+  constructor({ branches }: AvroUnion, values: AvroValues) {
+    this.#fits = branches.map((branch) => values.fitsOf(branch));
+    for (const [index, name] of [...branches.map(branchName).entries()].reverse()) {
+      this.#byName.set(name, index);
+      this.#bySimpleName.set(simpleName(name), index);
+    }
+  }
+
+  /** The first branch from `from` on that the value fits, or -1. `assumed` is not tested. */
+  fitting(value: unknown, from: number, assumed: number): number {
+    const fits = this.#fits;
+    for (let index = from; index < fits.length; index++)
+      if (index === assumed || fits[index]!(value)) return index;
+    return -1;
+  }
+
+  /** The branch that an object names by its only key, or -1. */
+  named(value: JsonObject, key: string): number {
+    const exact = this.#byName.get(key);
+    if (exact !== undefined && this.#fits[exact]!(value[key])) return exact;
+    const index = exact ?? this.#bySimpleName.get(key);
+    return index !== undefined && this.fitting(value, 0, -1) < 0 ? index : -1;
+  }
+}
+
+/** Undefined unless the object has exactly one key. */
+export function onlyKeyOf(value: JsonObject): string | undefined {
+  let only: string | undefined;
+  for (const key in value) {
+    // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 removes this call from such a loop, but not `Object.hasOwn`.
+    if (!Object.prototype.hasOwnProperty.call(value, key)) continue;
+    if (only !== undefined) return undefined;
+    only = key;
+  }
+  return only;
+}
+
+export function isOptional({ default: fallback, type }: AvroField): boolean {
   const branches = type.kind === "union" ? type.branches : [type];
   return fallback !== undefined || branches.some(({ kind }) => kind === "null");
+}
+
+function wholeNumberOf(value: unknown, logicalType: unknown): number | bigint | undefined {
+  if (typeof value === "number") return Number.isSafeInteger(value) ? value : undefined;
+  const integer = isDate(value) ? ticksOf(value, logicalType) : integerOf(value);
+  return integer === undefined ? undefined : numberIfSafe(integer);
 }
 
 function ticksOf(date: Date, logicalType: unknown): bigint | undefined {

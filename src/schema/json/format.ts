@@ -1,4 +1,5 @@
-import { type Refuse, readJson, writeJson } from "../../core/base/exact-json.ts";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
+import { type Refuse, readJson, writeJsonWithData } from "../../core/base/exact-json.ts";
 import { errorAt, SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
 import { canonicalJson, isJsonObject, parseJson, printJson } from "../json-text.ts";
@@ -43,24 +44,35 @@ export const JSON_SCHEMA: Format<JsonSchema> = {
   codec({ root }) {
     // Decoding does not validate, so a consumer never loads ajv.
     let validate: ReturnType<typeof validatorOf> | undefined;
-    const encode = (text: string): Uint8Array => {
+    const encode = (text: string, data: unknown, start = 0): Uint8Array => {
       validate ??= validatorOf(root);
-      const error = validate(JSON.parse(text));
+      const error = validate(data);
       if (error !== undefined) throw error;
-      return Buffer.from(text);
+      const bytes = Buffer.allocUnsafe(start + Buffer.byteLength(text));
+      bytes.write(text, start);
+      return bytes;
     };
     return {
-      encode: (value) => encode(writeJson(value, refuse)),
-      encodeJson: (text) => encode(printJson(parseJson(text, "value"))),
-      decode: (payload) => read(payload, (text) => readJson(text, refuse)),
-      decodeJson: (payload) => read(payload, (text) => printJson(parseJson(text, "value"))),
+      encode(value, _, start) {
+        const { data, text } = writeJsonWithData(value, refuse);
+        return encode(text, data, start);
+      },
+      encodeJson(json) {
+        const text = printJson(parseJson(json, "value"));
+        return encode(text, JSON.parse(text));
+      },
+      decode: (bytes, _, start = 0) => read(bytes, start, (text) => readJson(text, refuse)),
+      decodeJson: (payload) => read(payload, 0, (text) => printJson(parseJson(text, "value"))),
     };
   },
 };
 
-function read<Value>(payload: Uint8Array, parseText: (text: string) => Value): Value {
+function read<Value>(bytes: Uint8Array, start: number, parseText: (text: string) => Value): Value {
   try {
-    return parseText(UTF8.decode(payload));
+    const text = bufferOf(bytes).toString("utf8", start);
+    // Only the slower decoder refuses invalid bytes, and removes a byte order mark.
+    const isPlain = !text.includes("\ufffd") && text.charCodeAt(0) !== 0xfeff;
+    return parseText(isPlain ? text : UTF8.decode(bytes.subarray(start)));
   } catch (thrown) {
     throw new SchemaError("UNDECODABLE", (thrown as Error).message);
   }

@@ -41,17 +41,19 @@ export function checkAgainstDraft(document: unknown, draft: Draft): void {
   throw errorAt("INVALID_SCHEMA", `#${error.instancePath}`, problemOf(error));
 }
 
-/** The result returns the first reason why a value does not fit, if there is one. */
+/** The result returns the first reason why plain data does not fit, if there is one. */
 export function validatorOf(root: Node): (value: unknown) => SchemaError | undefined {
+  const document = documentOf(root);
   const ajv = createAjv(2020, {
     ...OPTIONS,
+    ownProperties: mayMeetInherited(document),
     meta: false,
     validateSchema: false,
     multipleOfPrecision: 9,
     code: { regExp: Object.assign((source: string) => patternOf(source), { code: "patternOf" }) },
   });
   (library("ajvFormats").default as unknown as (ajv: Ajv) => void)(ajv);
-  const validate = ajv.compile(documentOf(root));
+  const validate = ajv.compile(document);
   return (value) => {
     if (validate(value)) return undefined;
     // Of the errors of a union's branches, the deepest is the most likely to be the cause.
@@ -66,6 +68,14 @@ export function validatorOf(root: Node): (value: unknown) => SchemaError | undef
     const path = steps.map((step) => (/^\d+$/.test(step) ? `[${step}]` : `.${step}`)).join("");
     return errorAt("INVALID_VALUE", path.replace(/^\./, ""), problemOf(error));
   };
+}
+
+/** Asking whether a property is inherited costs more than all other checks of it. */
+function mayMeetInherited(document: object): boolean {
+  const text = JSON.stringify(document);
+  const isNamed = (name: string): boolean => text.includes(`"${name}"`);
+  const inherited = Object.prototype;
+  return Object.keys(inherited).length > 0 || Object.getOwnPropertyNames(inherited).some(isNamed);
 }
 
 /** One document, in which every reference has a generated name. */

@@ -1,8 +1,7 @@
 /** Compares two Protobuf schemas by field number. */
 import type { DescField, DescFile, DescMessage } from "@bufbuild/protobuf";
 import type { Report } from "../format.ts";
-import { LABEL, PRESENCE, type ProtobufSchema, SCALARS } from "./model.ts";
-import { isDelimited } from "./wire.ts";
+import { isDelimited, LABEL, PRESENCE, type ProtobufSchema, SCALARS } from "./model.ts";
 
 /** The types of one group have the same encoding. */
 const GROUPS = [

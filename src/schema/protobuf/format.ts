@@ -1,17 +1,25 @@
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { type EncodeOptions, SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
-import { readMessageIndexes, writeMessageIndexes } from "../framing.ts";
+import { readMessageIndexes, varintsOfIndexes, writeMessageIndexes } from "../framing.ts";
 import { listed, parseJson, printJson } from "../json-text.ts";
 import { library } from "../library.ts";
 import { compareProtobuf } from "./compare.ts";
-import { fromValue } from "./from-value.ts";
+import { type Layout, layoutOf } from "./layout.ts";
 import type { ProtobufSchema } from "./model.ts";
 import { parseProtobuf } from "./parse.ts";
 import { findMessage, type IndexedMessage, messagesOf } from "./positions.ts";
 import { type PrintStyle, printFile } from "./print.ts";
-import { toValue } from "./to-value.ts";
-import { readFields, writeFields } from "./wire.ts";
+import { decodeMessage } from "./to-value.ts";
+import { encodeMessage } from "./write.ts";
+
+/** A message as the whole of a record, which starts with its indexes. */
+interface Root {
+  readonly layout: Layout;
+  readonly varints: readonly number[];
+  /** The bytes of `varints`. */
+  readonly prefix: Uint8Array;
+}
 
 const END_OF_MINUS_ZERO = Buffer.of(0, 0, 0, 0x80);
 
@@ -46,46 +54,61 @@ export const PROTOBUF: Format<ProtobufSchema> = {
   codec({ file, registry }) {
     const { isMessage, toBinary } = library("buf");
     const messages = messagesOf(file, registry);
-    const byIndexes = new Map(messages.map(({ indexes, type }) => [indexes.join(), type]));
+    const byIndexes = new Map(messages.map((message) => [message.indexes.join(), message]));
+    const rootOf = ({ indexes, type }: IndexedMessage): Root => ({
+      layout: layoutOf(type, registry),
+      varints: varintsOfIndexes(indexes),
+      prefix: writeMessageIndexes(indexes),
+    });
+    // Records come in runs of one message.
+    let lastWritten: { readonly name: string | undefined; readonly root: Root } | undefined;
+    let lastRead: Root | undefined;
 
-    function encode(value: unknown, options: EncodeOptions = {}): Uint8Array {
+    function encode(value: unknown, options: EncodeOptions = {}, start = 0): Uint8Array {
       // A message from Protobuf-ES's generated code names its own type.
       const generated = isMessage(value) ? value : undefined;
       const like = options.like && byIndexes.get(readMessageIndexes(options.like).indexes.join());
-      const name = like?.typeName ?? options.messageName ?? generated?.$typeName;
-      const { indexes, type } = findMessage(messages, name);
-      const bytes = generated
-        ? toBinary(type, generated)
-        : writeFields(fromValue(type, value, registry));
-      return Buffer.concat([writeMessageIndexes(indexes), bytes]);
+      const name = like?.type.typeName ?? options.messageName ?? generated?.$typeName;
+      if (lastWritten === undefined || lastWritten.name !== name)
+        lastWritten = { name, root: rootOf(findMessage(messages, name)) };
+      const { layout, prefix, varints } = lastWritten.root;
+      if (generated === undefined) return encodeMessage(layout, value, varints, start);
+      return Buffer.concat([new Uint8Array(start), prefix, toBinary(layout.type, generated)]);
     }
 
-    function decode(payload: Uint8Array, target: "js" | "json"): unknown {
-      const { indexes, length } = readMessageIndexes(payload);
-      const type = byIndexes.get(indexes.join());
-      if (type === undefined) {
+    function decode(bytes: Uint8Array, start: number, target: "js" | "json"): unknown {
+      if (lastRead !== undefined && hasAt(bytes, start, lastRead.prefix))
+        return decodeMessage(lastRead.layout, bytes, start + lastRead.prefix.length, target);
+      const { indexes, length } = readMessageIndexes(bytes.subarray(start));
+      const message = byIndexes.get(indexes.join());
+      if (message === undefined) {
         throw new SchemaError(
           "UNDECODABLE",
           `the schema has no message at the indexes ${listed(indexes.map(String))}`,
         );
       }
-      const fields = readFields(type, payload.subarray(length), { registry });
-      return toValue(type, fields, registry, target);
+      lastRead = rootOf(message);
+      return decodeMessage(lastRead.layout, bytes, start + length, target);
     }
 
     return {
       encode,
       encodeJson: (text, options) => encode(parseJson(text, "value"), options),
-      decode: (payload) => decode(payload, "js"),
+      decode: (bytes, _, start = 0) => decode(bytes, start, "js"),
       decodeJson(payload) {
         // `JSON.stringify` is faster, but cannot print -0.
         const bytes = bufferOf(payload);
-        const value = decode(payload, "json");
+        const value = decode(payload, 0, "json");
         return bytes.includes(END_OF_MINUS_ZERO) ? printJson(value) : JSON.stringify(value);
       },
     };
   },
 };
+
+function hasAt(bytes: Uint8Array, start: number, part: Uint8Array): boolean {
+  for (let at = 0; at < part.length; at++) if (bytes[start + at] !== part[at]) return false;
+  return true;
+}
 
 /**
  * A build registers `map<K, V>`, and generated code looks the same file up with its entry types.

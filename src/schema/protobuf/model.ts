@@ -19,6 +19,9 @@ export type Scalar =
   | `${"int" | "uint" | "sint" | "fixed" | "sfixed"}${32 | 64}`
   | ("double" | "float" | "bool" | "string" | "bytes");
 
+/** An enum is its number, and a 64-bit integer is a bigint only if it is not safe. */
+export type ScalarItem = number | bigint | boolean | string | Uint8Array;
+
 /** The scalar types by their number in `FieldDescriptorProto.Type`. */
 export const SCALARS = new Map<number, Scalar>([
   [1, "double"],
@@ -71,6 +74,10 @@ export function scalarOf(field: Field): Scalar {
 
 export function isMap(field: Field): field is DescField & { fieldKind: "map" } {
   return field.fieldKind === "map";
+}
+
+export function isDelimited(field: Field): boolean {
+  return (field as { delimitedEncoding?: boolean }).delimitedEncoding === true;
 }
 
 /** A field's key in a value or an option. */

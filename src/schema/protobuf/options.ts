@@ -3,21 +3,28 @@ import type { DescMessage, Message, Registry } from "@bufbuild/protobuf";
 import type { FileOptions } from "@bufbuild/protobuf/wkt";
 import { errorAt } from "../../core/model/schema-types.ts";
 import { Mismatch } from "../format.ts";
-import { byText } from "../json-text.ts";
+import { byText, type JsonObject } from "../json-text.ts";
 import { library } from "../library.ts";
-import { fromValue } from "./from-value.ts";
+import {
+  type Fields,
+  type Layout,
+  layoutOf,
+  layoutOfUrl,
+  type Slot,
+  zeroOfScalar,
+} from "./layout.ts";
 import {
   type Field,
-  isMap,
+  isDelimited,
   join,
   keyOfField,
-  SCALARS,
   type Scalar,
-  scalarOf,
+  type ScalarItem,
   scopedNames,
   TYPE,
 } from "./model.ts";
 import type { OptionHolder, TextOption } from "./parse-text.ts";
+import { AS_READ, readFields } from "./read.ts";
 import { enumItem, scalarItem } from "./scalars.ts";
 import { bytesOfText, textOfBytes } from "./strings.ts";
 import {
@@ -28,16 +35,8 @@ import {
   quoted,
   wordOfFloat,
 } from "./tokens.ts";
-import { hasOwnJson, wellKnownKind } from "./well-known.ts";
-import {
-  Fields,
-  type Item,
-  isDelimited,
-  readFields,
-  writeFields,
-  zeroOf,
-  zeroOfScalar,
-} from "./wire.ts";
+import { fieldsOfWellKnown } from "./well-known.ts";
+import { encodeOption } from "./write.ts";
 
 type Entries = readonly (readonly [string, Constant])[];
 
@@ -76,7 +75,11 @@ export function applyOption(option: TextOption, packageName: string, registry: R
   }
   try {
     const nested = keys.reduceRight<Constant>((inner, key) => ({ entries: [[key, inner]] }), value);
-    mergeFromBinary(type, holder.options as Message, writeFields(reader.message(type, nested)));
+    mergeFromBinary(
+      type,
+      holder.options as Message,
+      reader.encode(layoutOf(type, registry), nested),
+    );
   } catch (thrown) {
     const reason = thrown instanceof Mismatch ? thrown.problem : (thrown as Error).message;
     throw errorAt(
@@ -120,50 +123,63 @@ class OptionReader {
       .find((extension) => extension?.extendee.typeName === type.typeName);
   }
 
-  message(type: DescMessage, constant: Constant): Fields {
+  encode(layout: Layout, constant: Constant): Uint8Array {
+    return encodeOption(layout, this.#message(layout, constant));
+  }
+
+  #message(layout: Layout, constant: Constant): unknown {
+    const { kind, type } = layout;
     if (!("entries" in constant)) {
       // Stored schemas spell a well-known type as the JSON mapping does, such as "30s".
-      if (!hasOwnJson(type) || "list" in constant) throw new Error(`${type.name} takes { fields }`);
-      const isWrapper = wellKnownKind(type) === "wrapper";
-      if (isWrapper) return this.message(type, { entries: [["value", constant]] });
-      return fromValue(type, textOf(constant), this.#registry);
+      if (kind === undefined || "list" in constant)
+        throw new Error(`${type.name} takes { fields }`);
+      if (kind === "wrapper") return this.#message(layout, { entries: [["value", constant]] });
+      return fieldsOfWellKnown(kind, textOf(constant));
     }
-    const fields = new Fields();
+    const values = new Map<string, unknown>();
     for (const [key, value] of constant.entries) {
-      if (wellKnownKind(type) === "Any" && key.includes("/")) return this.#any(type, key, value);
+      if (kind === "Any" && key.includes("/")) return this.#any(key, value);
       const field = this.#fieldOf(type, key);
       if (field === undefined && type.proto.reservedName.includes(key)) continue;
       if (field === undefined) throw new Error(`${type.typeName} has no field ${key}`);
+      const slot = layout.withKey(keyOfField(field))!;
       for (const each of "list" in value ? value.list : [value]) {
-        if (!isMap(field)) fields.add(field, this.#item(field, each));
-        else if (!("entries" in each)) throw new Error(`${key} takes { key, value }`);
-        else {
-          const entry = Object.fromEntries(each.entries);
-          const keyType = SCALARS.get(field.mapKey)!;
-          fields.put(
-            field,
-            entry["key"] ? scalarOfConstant(keyType, entry["key"]) : zeroOfScalar(keyType),
-            entry["value"] ? this.#item(field, entry["value"]) : zeroOf(field),
-          );
-        }
+        for (const rival of slot.rivals ?? []) values.delete(rival.key);
+        values.set(slot.key, this.#added(slot, values.get(slot.key), each));
       }
     }
-    return fields;
+    return values;
   }
 
-  #any(any: DescMessage, key: string, constant: Constant): Fields {
+  /** A constant replaces a single value, and is added to a list or a map. */
+  #added(slot: Slot, earlier: unknown, constant: Constant): unknown {
+    if (slot.shape === "single") return this.#item(slot, constant);
+    if (slot.shape === "list") {
+      const items = (earlier ?? []) as unknown[];
+      items.push(this.#item(slot, constant));
+      return items;
+    }
+    if (!("entries" in constant)) throw new Error(`${slot.key} takes { key, value }`);
+    const { key, value } = Object.fromEntries(constant.entries);
+    const zero = slot.isMessage ? {} : slot.zero;
+    return ((earlier ?? new Map()) as Map<ScalarItem, unknown>).set(
+      key ? scalarOfConstant(slot.keyScalar, key) : zeroOfScalar(slot.keyScalar),
+      value ? this.#item(slot, value) : zero,
+    );
+  }
+
+  #any(key: string, constant: Constant): unknown {
     const url = key.slice(1, -1);
-    const type = this.#registry.getMessage(url.slice(url.lastIndexOf("/") + 1));
-    if (type === undefined) throw new Error(`the type of ${url} is not defined`);
-    const value = writeFields(this.message(type, constant));
-    return fromValue(any, { type_url: url, value }, this.#registry);
+    const layout = layoutOfUrl(url, this.#registry);
+    if (layout === undefined) throw new Error(`the type of ${url} is not defined`);
+    return { type_url: url, value: this.encode(layout, constant) };
   }
 
-  #item(field: Field, constant: Constant): Item {
-    if (field.message !== undefined) return this.message(field.message, constant);
-    if (field.enum === undefined) return scalarOfConstant(scalarOf(field), constant);
+  #item(slot: Slot, constant: Constant): unknown {
+    if (slot.isMessage) return this.#message(slot.message, constant);
+    if (slot.enum === undefined) return scalarOfConstant(slot.scalar, constant);
     const word = textOf(constant);
-    return enumItem(field.enum, integerOfWord(word) ?? word, field.enum.open);
+    return enumItem(slot.enum, integerOfWord(word) ?? word, slot.enum.open);
   }
 }
 
@@ -173,7 +189,7 @@ function textOf(constant: Constant): string {
   throw new Error("expected a single value, but got a list or a message");
 }
 
-function scalarOfConstant(scalar: Scalar, constant: Constant): Item {
+function scalarOfConstant(scalar: Scalar, constant: Constant): ScalarItem {
   const text = textOf(constant);
   if (scalar === "string") return text;
   if (scalar === "bytes") return bytesOfText(text);
@@ -197,7 +213,8 @@ export function printOptions(
   const type = optionsTypeOf(holder);
   const { uninterpretedOption } = holder.options as FileOptions;
   const bytes = library("buf").toBinary(type, holder.options as Message);
-  const lines = entriesOf(readFields(type, bytes, { registry, anyStrings: true }), asGenerated)
+  const layout = layoutOf(type, registry);
+  const lines = entriesOf(layout, readFields(layout, bytes, AS_READ), asGenerated)
     .filter(([key]) => key !== "uninterpreted_option")
     .map(([key, value]) => `${key.replace(/^\[(.*)\]$/, "($1)")} = ${printConstant(value)}`)
     .filter((line) => !(asGenerated && line === "features = {  }"));
@@ -210,33 +227,37 @@ export function printOptions(
   return lines.sort((a, b) => byText(a.split(" ", 1)[0]!, b.split(" ", 1)[0]!));
 }
 
-function entriesOf({ values }: Fields, asGenerated: boolean): Entries {
-  const constantOf = (field: Field, item: Item): Constant => {
-    if (item instanceof Fields) return { entries: entriesOf(item, asGenerated) };
-    const name = field.enum?.value[item as number]?.name;
-    return name === undefined ? constantOfScalar(scalarOf(field), item) : { word: name };
+function entriesOf(layout: Layout, fields: Fields, asGenerated: boolean): Entries {
+  const constantOf = (slot: Slot, item: unknown): Constant => {
+    if (slot.isMessage) return { entries: entriesOf(slot.message, item as Fields, asGenerated) };
+    const name = slot.enum?.value[item as number]?.name;
+    return name === undefined ? constantOfScalar(slot.scalar, item) : { word: name };
   };
-  return [...values]
-    .filter(([field]) => !(asGenerated && field.proto.options?.retention === SOURCE_RETENTION))
-    .sort(([a], [b]) => a.number - b.number)
-    .flatMap(([field, value]): Entries => {
+  return layout.inNumberOrder
+    .filter(({ index }) => fields[index] !== undefined)
+    .filter(({ field }) => !(asGenerated && field.proto.options?.retention === SOURCE_RETENTION))
+    .flatMap((slot): Entries => {
+      const { field } = slot;
+      const value = fields[slot.index];
       const isGroup = field.kind === "field" && field.proto.type === TYPE.group;
-      const key = isGroup ? field.message!.name : keyOfField(field);
-      if (!isMap(field))
-        return [value as Item].flat().map((item) => [key, constantOf(field, item)]);
-      return [...(value as Map<Item, Item>)]
-        .sort(([a], [b]) => byText(String(a), String(b)))
+      const key = isGroup ? field.message!.name : slot.key;
+      if (slot.shape === "single")
+        return slot.isOmitted(value) ? [] : [[key, constantOf(slot, value)]];
+      if (slot.shape === "list")
+        return (value as unknown[]).map((item) => [key, constantOf(slot, item)]);
+      return Object.entries(value as JsonObject)
+        .sort(([a], [b]) => byText(a, b))
         .map(([name, item]) => {
           const entries: Entries = [
-            ["key", constantOfScalar(SCALARS.get(field.mapKey)!, name)],
-            ["value", constantOf(field, item)],
+            ["key", constantOfScalar(slot.keyScalar, name)],
+            ["value", constantOf(slot, item)],
           ];
           return [key, { entries }];
         });
     });
 }
 
-function constantOfScalar(scalar: Scalar, item: Item): Constant {
+function constantOfScalar(scalar: Scalar, item: unknown): Constant {
   if (scalar === "string") return { text: item as string };
   if (scalar === "bytes") return { text: textOfBytes(item as Uint8Array) };
   const isFloat = scalar === "float" || scalar === "double";

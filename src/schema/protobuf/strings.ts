@@ -36,7 +36,7 @@ export function bytesOfText(text: string): Buffer {
   );
 }
 
-/** Whether the text can be written. `strict` allows only UTF-8. */
-export function isEncodable(text: string, strict: boolean): boolean {
-  return !(strict ? /\p{Cs}/u : /[\ud800-\udc7f\udd00-\udfff]/u).test(text);
+/** Whether each lone surrogate of the text stands for a byte. */
+export function isEncodable(text: string): boolean {
+  return !/[\ud800-\udc7f\udd00-\udfff]/u.test(text);
 }

@@ -133,6 +133,14 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   };
 }
 
+function writeDirectly<Request>(
+  stream: BidiStream<Request>,
+  call: ServerDuplexStream<unknown, Buffer>,
+): void {
+  const direct = new DirectWriter(call);
+  stream.writer = { write: (pieces, onWritten) => direct.write(inPieces(pieces), onWritten) };
+}
+
 class GrpcServices {
   readonly server: Server;
   readonly windows = new WindowBudget(
@@ -182,19 +190,20 @@ class GrpcServices {
       stream.givesFeedback = call.metadata.get("ottla-produce-feedback").length > 0;
       // The headers tell the producer that its login was accepted.
       if (stream.givesFeedback) call.sendMetadata(new Metadata());
+      writeDirectly(stream, call);
       serveProduce({ broker, ports, stream });
     });
     this.#bidi("Log/Fetch", CODECS.FetchRequest, (stream, broker, call) => {
-      const direct = new DirectWriter(call);
-      stream.writer = { write: (pieces, onWritten) => direct.write(inPieces(pieces), onWritten) };
+      writeDirectly(stream, call);
       serveFetch({ broker, stream, maxBytes: config.fetchMaxBytes, memory });
     });
     this.#bidi("Groups/Session", CODECS.GroupCalls, (stream, broker) =>
       serveGroups({ broker, ports, stream }),
     );
-    this.#bidi("Queues/ShareSession", CODECS.ShareRequest, (stream, broker) =>
-      serveShare({ broker, stream, memory }),
-    );
+    this.#bidi("Queues/ShareSession", CODECS.ShareRequest, (stream, broker, call) => {
+      writeDirectly(stream, call);
+      serveShare({ broker, stream, memory });
+    });
     for (const [service, methods] of Object.entries({
       Admin: ADMIN_METHODS,
       Groups: GROUP_METHODS,

@@ -108,6 +108,7 @@ export class Delivery {
       const message = `cannot ${outcome} ${recordName(record)}, because its outcome is already ${earlier}`;
       return Promise.reject(new OttlaError("INVALID_RECORD_STATE", message));
     }
+    record.isPromised = true;
     this.#settled ??= new Promise((resolve, reject) => {
       this.#finish = (error) => (error === undefined ? resolve() : reject(error));
     });

@@ -10,6 +10,7 @@ function setUp(leaders: readonly number[], { prefetch = 0 } = {}) {
   let sent: string[] = [];
   const ids = new Map<string, number>();
   const outcomeIds: number[] = [];
+  const unhurried: string[] = [];
   const lost: number[] = [];
   const fatal: string[] = [];
   const core = new QueueCore(
@@ -28,6 +29,7 @@ function setUp(leaders: readonly number[], { prefetch = 0 } = {}) {
             const names = ["", "accept", "release", "reject", "renew", "start"];
             outcomeIds.push(...call.acknowledge.partitions.map(({ id }) => id).filter(Boolean));
             text = `${broker} ${ranges.map((each) => `${names[each.type]} ${each.firstOffset}-${each.lastOffset}`)}`;
+            if (call.acknowledge.unhurried) unhurried.push(text);
           }
           sent.push(text);
           ids.set(text, call.correlationId);
@@ -104,7 +106,7 @@ function setUp(leaders: readonly number[], { prefetch = 0 } = {}) {
     if (begins) for (const record of records) core.locks.begin(record, nowMs);
     return records;
   };
-  return { answer, core, fatal, lost, moveTo, outcomeIds, step };
+  return { answer, core, fatal, lost, moveTo, outcomeIds, step, unhurried };
 }
 
 const endOf = ({ error, state }: HeldRecord) => error?.code ?? state;
@@ -136,6 +138,13 @@ describe("credit", () => {
     expect(step(2)).toEqual(["3 fetch 1"]);
   });
 
+  it("goes to a watch after a fetch that has taken the last ready record", () => {
+    const { answer, step } = setUp([1]);
+    step(1);
+    answer("1 fetch 1", { count: 1, readyRank: 1 });
+    expect(step(1)).toEqual(["1 start 0-0", "1 watch 1"]);
+  });
+
   it("moves on from a leader that does not answer", () => {
     const { step } = setUp([1, 2]);
     expect(step(1)).toEqual(["1 fetch 1"]);
@@ -144,6 +153,19 @@ describe("credit", () => {
 });
 
 describe("outcomes", () => {
+  it("are unhurried only if they all accept, and the application has no promise of any", () => {
+    const { answer, core, step, unhurried } = setUp([1]);
+    step(5);
+    const records = answer("1 fetch 5", { count: 5 });
+    records[2]!.isPromised = true;
+    step(0);
+    for (const offsets of [[0], [1, 2], [3]]) {
+      for (const at of offsets) core.locks.settle(records[at]!, at < 3 ? "accept" : "reject", "");
+      step(0);
+    }
+    expect(unhurried).toEqual(["1 accept 0-0"]);
+  });
+
   it("sends outcomes as ranges, and alone after one lost lock failed them all", () => {
     const { answer, core, step } = setUp([1]);
     step(3);

@@ -133,10 +133,11 @@ class ShareStream {
     return this.#fetch.done;
   }
 
-  #acknowledge({ partitions }: In.ShareAcknowledge): Promise<ShareResult> {
+  #acknowledge({ partitions, unhurried }: In.ShareAcknowledge): Promise<ShareResult> {
     const acknowledged = checkCount("partitions", partitions, ENTRIES_COUNT).map((each) => ({
       id: checkNumber("partitions.id", each.id, 0) || undefined,
       acknowledgements: checkCount("ranges", each.ranges, ENTRIES_COUNT).map(acknowledgementOf),
+      isUnhurried: unhurried,
       topicId: each.topicId,
       partition: each.partition,
     }));
@@ -146,18 +147,27 @@ class ShareStream {
   #respond(correlationId: number, result: Promise<ShareResult>): void {
     const { stream } = this.#options;
     const responded = result
-      .then(({ error, partitions, ...rest }) => {
+      .then((answer) => {
+        const { error, lockDurationMs } = answer;
         if (error !== undefined) throw new OttlaError(error.code, error.message);
         const response = {
           correlationId,
           servesWorkers: true,
           renewsWhileReceiving: true,
           backsOff: true,
-          partitions: partitions.flatMap((each) => this.#partitionMessage(each)),
-          ...rest,
+          lockDurationMs,
+          lockGraceMs: answer.lockGraceMs,
+          deliveryCountLimit: answer.deliveryCountLimit,
+          keepsDelays: answer.keepsDelays,
+          keepsLocks: answer.keepsLocks,
+          forbidsRenewals: answer.forbidsRenewals,
+          paused: answer.paused,
+          readyCount: answer.readyCount,
+          readyRank: answer.readyRank,
+          partitions: answer.partitions.flatMap((each) => this.#partitionMessage(each)),
         };
         // A worker reads nothing while its event loop is blocked, and its locks end with the stream.
-        stream.slowReaderMs = Math.max(LIMITS.slowReaderMs, rest.lockDurationMs);
+        stream.slowReaderMs = Math.max(LIMITS.slowReaderMs, lockDurationMs);
         const message = encodeMessage(CODECS.ShareResponse, response);
         this.#behindBytes = stream.full ? this.#behindBytes + message.length : 0;
         stream.write(message);

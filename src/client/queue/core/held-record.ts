@@ -64,6 +64,8 @@ export interface HeldRecord {
   /** When it reached the application, or else when it was acquired. */
   sinceMs: number;
   outcome: Outcome | undefined;
+  /** Whether the application has a promise of the outcome's confirmation. */
+  isPromised: boolean;
   reason: string;
   /** Of a release: the delay, or 0 for the group's backoff, and whether the delivery does not count. */
   delayMs: number;
@@ -129,6 +131,11 @@ export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Rang
       });
   }
   return ranges;
+}
+
+/** Whether the record is done, and the application cannot be waiting to hear that this is durable. */
+export function isUnhurried({ isPromised, outcome }: HeldRecord): boolean {
+  return outcome === "accept" && !isPromised;
 }
 
 /** Whether the record's outcome asks for a dead letter. */

@@ -2,7 +2,7 @@
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { ShareCallMessage } from "../../cluster/messages.ts";
 import type { Failure } from "./failure.ts";
-import { type LockTerms, type QueuePartition, rangesOf } from "./held-record.ts";
+import { isUnhurried, type LockTerms, type QueuePartition, rangesOf } from "./held-record.ts";
 import type { Parcel } from "./outbox.ts";
 
 /** How long a fetch waits at an idle leader. Its response shows that the leader is alive. */
@@ -126,8 +126,20 @@ export class LeaderStream {
     const stallAtMs = nowMs + maxWaitMs + this.#stallMs;
     const changed = this.fetches(partitions) ? [] : partitions;
     this.isInterrupted = this.fetch !== undefined;
-    const times = { sentMs: nowMs, stallAtMs, renewedMs: nowMs, longestGapMs: 0 };
-    this.fetch = { id, isStalled: false, ...times, ...plan };
+    this.fetch = {
+      id,
+      mode,
+      credit,
+      partitions,
+      skipIsolated,
+      topicOrder,
+      topicsCount,
+      sentMs: nowMs,
+      stallAtMs,
+      isStalled: false,
+      renewedMs: nowMs,
+      longestGapMs: 0,
+    };
     this.#fetched = partitions;
     this.#calls.push({
       correlationId: id,
@@ -170,8 +182,9 @@ export class LeaderStream {
         ranges: rangesOf(records, kind),
         id,
       }));
+      const unhurried = call.every(({ records }) => records.every(isUnhurried));
       this.acknowledges.set(correlationId, call);
-      this.#calls.push({ correlationId, acknowledge: { partitions } });
+      this.#calls.push({ correlationId, acknowledge: { partitions, unhurried } });
     }
   }
 

@@ -100,6 +100,7 @@ export class Locks {
       isStarting: false,
       sinceMs: nowMs,
       outcome: undefined,
+      isPromised: false,
       reason: "",
       delayMs: 0,
       uncounted: false,

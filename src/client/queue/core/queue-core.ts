@@ -188,7 +188,8 @@ export class QueueCore {
     }
     const { fetch } = leader;
     if (fetch?.id !== response.correlationId) return [];
-    const { partitions, ...terms } = response;
+    const { partitions } = response;
+    const terms = { ...response, partitions: undefined };
     const times = { lockedMs: leader.onFetched(fetch, terms, nowMs), nowMs };
     const acquired = partitions.map((result) => ({
       batches: result.batches,
@@ -415,8 +416,11 @@ export class QueueCore {
       if (free <= 0) break;
       const credit = Math.ceil(free / (backlogs.length - index));
       free -= credit;
-      const plan = { credit, partitions, skipIsolated, topicOrder, topicsCount: secondRank + 1 };
-      leader.startFetch({ mode: "take", ...plan }, nowMs);
+      const topicsCount = secondRank + 1;
+      leader.startFetch(
+        { mode: "take", credit, partitions, skipIsolated, topicOrder, topicsCount },
+        nowMs,
+      );
       this.#leaders.delete(leader.brokerId);
       this.#leaders.set(leader.brokerId, leader);
     }

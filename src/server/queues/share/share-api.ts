@@ -29,6 +29,8 @@ export interface SharePartitionRequest extends TopicPartition {
   readonly acknowledgements: readonly AcknowledgementBatch[];
   /** Acknowledgements that are repeated with the same id are applied once, also by the next leader. */
   readonly id?: number | undefined;
+  /** No work waits for the answer, so the write may wait `UNHURRIED_MS` for other acknowledgements. */
+  readonly isUnhurried?: boolean | undefined;
 }
 
 export interface ShareAcknowledgeRequest {
@@ -102,8 +104,8 @@ export interface ShareResult {
   readonly forbidsRenewals?: boolean;
   /** Of a watch: about how many records it could have acquired. */
   readonly readyCount?: number;
-  /** With `priorities`: the index of the first topic that may have ready records. */
-  readonly readyRank?: number;
+  /** The index of the first topic that may have ready records. Without `priorities`, all count as one. */
+  readonly readyRank?: number | undefined;
   /** The request's partitions, and the session's other partitions that have records or an error. */
   readonly partitions: readonly SharePartitionResult[];
 }
@@ -129,6 +131,13 @@ export function refusedShareFetch(error: ItemError): PendingShareFetch {
 }
 
 export function emptySharePartition({ topicId, partition }: TopicPartition): SharePartitionResult {
-  const nothing = { error: undefined, acknowledgeError: undefined, leader: undefined };
-  return { topicId, partition, ...nothing, batches: [], acquired: [] };
+  return {
+    topicId,
+    partition,
+    error: undefined,
+    acknowledgeError: undefined,
+    leader: undefined,
+    batches: [],
+    acquired: [],
+  };
 }

@@ -93,7 +93,7 @@ export class ShareFetch {
       partition.changed();
       return offset < partition.pages.endOffset(settings.isolationLevel);
     });
-    return first === undefined ? (request.priorities?.order.length ?? 0) : this.#rankOf(first);
+    return first === undefined ? (request.priorities?.order.length ?? 1) : this.#rankOf(first);
   }
 
   /** The member has fetched again or is gone, so other members may be told of its records. */

@@ -45,6 +45,8 @@ export interface ShareContext {
   /** The clock of the locks, which stands still during a stall. */
   readonly nowMs: () => number;
   readonly requestTick: (atMs: number) => void;
+  /** Resolves within `UNHURRIED_MS`, for all partitions together, so that their writes share an fsync. */
+  readonly nextSharedWrite: () => Promise<void>;
   readonly count: (
     groupId: string,
     event: WindowEvent | "dead_lettered",
@@ -52,7 +54,7 @@ export interface ShareContext {
   ) => void;
 }
 
-type Acknowledgements = Pick<SharePartitionRequest, "acknowledgements" | "id">;
+type Acknowledgements = Pick<SharePartitionRequest, "acknowledgements" | "id" | "isUnhurried">;
 
 interface Commit {
   readonly version: number;
@@ -62,6 +64,8 @@ interface Commit {
 
 /** Long enough for a coordinator's failover, and shorter than clients' request timeouts. */
 export const COMMIT_TIMEOUT_MS = 10_000;
+/** An acknowledgement that no work waits for is written after at most this long. */
+export const UNHURRIED_MS = 10;
 const EARLIER_EPOCHS_COUNT = 100;
 const TIMED_OUT: ItemError = {
   code: "REQUEST_TIMED_OUT",
@@ -117,6 +121,10 @@ export class SharePartition implements LeaderListener {
   #confirmedAtMs = 0;
   /** In the order of their versions. */
   #commits: Commit[] = [];
+  /** How many of the versions since the last write began are those of unhurried acknowledgements. */
+  #unhurriedCount = 0;
+  /** Set while a write waits for more unhurried acknowledgements. It ends that wait. */
+  #hurry: (() => void) | undefined;
   #isWriting = false;
   #isWritingLetters = false;
   #ended: ItemError | undefined;
@@ -288,6 +296,7 @@ export class SharePartition implements LeaderListener {
       return Promise.resolve(undefined);
     }
     if (receipt !== undefined) this.#receipts.add(receipt);
+    if (request.isUnhurried === true) this.#unhurriedCount += window.version - before;
     return this.#commit(window);
   }
 
@@ -357,7 +366,13 @@ export class SharePartition implements LeaderListener {
     this.#startWrite(window);
   }
 
+  /** Whether unhurried acknowledgements are all that is not committed. */
+  #isUnhurried({ version }: ShareWindow): boolean {
+    return version - this.#committedVersion === this.#unhurriedCount;
+  }
+
   #startWrite(window: ShareWindow): void {
+    if (!this.#isUnhurried(window)) this.#hurry?.();
     if (this.#isWriting || window.version === this.#committedVersion) return;
     this.#isWriting = true;
     this.#run(this.#write(window));
@@ -414,6 +429,7 @@ export class SharePartition implements LeaderListener {
   #snapshot(window: ShareWindow): SharePartitionState {
     this.#writtenLocksVersion = window.locksVersion;
     this.#locksDueMs = Infinity;
+    this.#unhurriedCount = 0;
     this.#watch.log();
     if (!storesLocks(this.#context.image())) return window.stored();
     const { losses } = this.#watch;
@@ -575,6 +591,13 @@ export class SharePartition implements LeaderListener {
   async #write(window: ShareWindow): Promise<void> {
     let failures = 0;
     while (window.version > this.#committedVersion) {
+      if (this.#isUnhurried(window)) {
+        await new Promise<void>((resolve) => {
+          this.#hurry = resolve;
+          void this.#context.nextSharedWrite().then(resolve);
+        });
+        this.#hurry = undefined;
+      }
       const { version } = window;
       const request = {
         ...this.#request(),

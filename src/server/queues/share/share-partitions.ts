@@ -11,7 +11,12 @@ import type { Partitions, Refusal } from "../../operations/partitions.ts";
 import { BatchSlicer } from "./batch-slicer.ts";
 import { QueueSeries } from "./queue-series.ts";
 import { HANDOVER_MS } from "./read-state.ts";
-import { type ShareContext, type ShareLeader, SharePartition } from "./share-partition.ts";
+import {
+  type ShareContext,
+  type ShareLeader,
+  SharePartition,
+  UNHURRIED_MS,
+} from "./share-partition.ts";
 
 export interface SharePartitionsOptions
   extends Pick<ShareContext, "store" | "image" | "settingsOf" | "brokerEpoch"> {
@@ -50,6 +55,7 @@ export class SharePartitions {
   readonly #open = new Map<string, { readonly partition: SharePartition; idleSweeps: number }>();
   readonly #series: QueueSeries;
   #sweeper: Timer | undefined;
+  #sharedWrite: Promise<void> | undefined;
   #sequence = 0;
   #isClosed = false;
 
@@ -68,6 +74,12 @@ export class SharePartitions {
       nextSequence: () => ++this.#sequence,
       nowMs: () => this.nowMs(),
       requestTick: (atMs) => this.#clock.requestTick(atMs),
+      nextSharedWrite: () => {
+        this.#sharedWrite ??= ports.timers.sleep(UNHURRIED_MS).then(() => {
+          this.#sharedWrite = undefined;
+        });
+        return this.#sharedWrite;
+      },
       count: (groupId, event, amount) => {
         ports.meter.count("ottla_share_records_total", { event }, amount);
         if (event === "exhausted") this.#series.countExhausted(groupId, amount);

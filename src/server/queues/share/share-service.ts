@@ -111,9 +111,16 @@ export class ShareService implements ShareApi {
     session.fetch = fetch;
     const done = acknowledged.then(async (result): Promise<ShareResult> => {
       const fetched = await fetch.run();
-      const { readyCount } = fetch;
-      const all = { readyCount, ...merged(result, fetched) };
-      return request.priorities ? { readyRank: fetch.readyRank(), ...all } : all;
+      const { isWorker, priorities } = request;
+      // A worker that has taken the last records would otherwise learn that from an empty fetch.
+      const rank = priorities || (isWorker && fetched.length > 0) ? fetch.readyRank() : 0;
+      return {
+        ...result,
+        readyCount: fetch.readyCount,
+        // Without priorities, a worker takes any rank to mean that nothing is ready.
+        readyRank: priorities || rank > 0 ? rank : undefined,
+        partitions: merged(result.partitions, fetched),
+      };
     });
     done.catch((error: unknown) => this.#ports.fatal("a share fetch failed", error));
     return { done, finish: () => fetch.finish() };
@@ -256,6 +263,8 @@ export class ShareService implements ShareApi {
       forbidsRenewals: !settings.isRenewalEnabled,
       keepsDelays: storesDueTimes(image),
       keepsLocks: storesLocks(image),
+      readyCount: 0,
+      readyRank: undefined,
       partitions,
     };
   }
@@ -327,16 +336,20 @@ function ownerOf({ principal, memberId }: ShareAcknowledgeRequest): string {
   return JSON.stringify([principal ?? "", memberId]);
 }
 
-function merged(acknowledged: ShareResult, fetched: readonly SharePartitionResult[]): ShareResult {
+function merged(
+  acknowledged: readonly SharePartitionResult[],
+  fetched: readonly SharePartitionResult[],
+): readonly SharePartitionResult[] {
   if (fetched.length === 0) return acknowledged;
+  if (acknowledged.length === 0) return fetched;
   const results = new Map<string, SharePartitionResult>();
-  for (const one of [...acknowledged.partitions, ...fetched]) {
+  for (const one of [...acknowledged, ...fetched]) {
     const key = partitionKey(one.topicId, one.partition);
     const earlier = results.get(key);
     const acknowledgeError = earlier?.acknowledgeError ?? one.acknowledgeError;
     results.set(key, { ...one, acknowledgeError, leader: one.leader ?? earlier?.leader });
   }
-  return { ...acknowledged, partitions: [...results.values()] };
+  return [...results.values()];
 }
 
 function invalid(message: string): ItemError {

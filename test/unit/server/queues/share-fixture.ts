@@ -102,16 +102,22 @@ export class ShareFixture {
       partitions: [{ topicId: TOPIC_ID, partition: 0, acknowledgements }],
     });
     const limits = { maxWaitMs: 100, maxBytes: 1e6, maxRecords: 100, isRecordLimitStrict: true };
-    const start = (change: Partial<ShareFetchRequest> = {}) =>
-      this.service
-        .shareFetch({ ...request([]), ...limits, forgotten: [], ...change })
-        .done.then(show);
+    const result = (change: Partial<ShareFetchRequest>) =>
+      this.service.shareFetch({ ...request([]), ...limits, forgotten: [], ...change }).done;
+    const start = (change: Partial<ShareFetchRequest> = {}) => result(change).then(show);
     const send = (firstOffset: number, lastOffset: number, type: number, reason?: string) =>
       this.service
         .shareAcknowledge(request([{ firstOffset, lastOffset, types: [type], reason }]))
         .then(show);
+    const acceptUnhurried = (offset: number) => {
+      const sent = request([{ firstOffset: offset, lastOffset: offset, types: [1] }]);
+      const partitions = sent.partitions.map((one) => ({ ...one, isUnhurried: true }));
+      return this.service.shareAcknowledge({ ...sent, partitions }).then(show);
+    };
     return {
       connection,
+      acceptUnhurried,
+      result,
       start,
       send,
       fetch: (...args: Parameters<typeof start>) => this.settle(start(...args)),

@@ -1,7 +1,8 @@
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { JOBS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
 import { OFFER_MS } from "../../../../src/core/share-partition/offers.ts";
+import { UNHURRIED_MS } from "../../../../src/server/queues/share/share-partition.ts";
 import { image, partition, TOPIC_ID } from "../replication/cluster-image.ts";
 import { ShareFixture } from "./share-fixture.ts";
 
@@ -116,4 +117,62 @@ test("watches between fetches take no partition's turn", async () => {
   const second = await a.fetch({ maxRecords: 1 });
   // A fetch reaches the missing partition only if it begins there.
   expect([first, second]).toEqual(["0-0#1", "1-1#1 UNKNOWN_TOPIC_OR_PARTITION"]);
+});
+
+test("a worker is told when it has taken the last ready record", async () => {
+  await share.produce(2);
+  const a = worker("a");
+  const rankAfterFetch = async () => (await share.settle(a.result({ maxRecords: 1 }))).readyRank;
+  expect([await rankAfterFetch(), await rankAfterFetch()]).toEqual([undefined, 1]);
+});
+
+describe("unhurried acknowledgements", () => {
+  let a: ReturnType<typeof worker>;
+  let writesBefore: number;
+
+  beforeEach(async () => {
+    await share.produce(4);
+    a = worker("a");
+    await a.fetch();
+    await share.run(500);
+    writesBefore = share.writesCount;
+  });
+
+  test("share one write, and are answered only when it is stored", async () => {
+    const answers: Promise<number>[] = [];
+    for (const offset of [0, 1, 2, 3]) {
+      answers.push(a.acceptUnhurried(offset).then(() => share.state.startOffset));
+      await share.run(UNHURRIED_MS / 5);
+    }
+    expect(await share.settle(Promise.all(answers))).toEqual([4, 4, 4, 4]);
+    expect(share.writesCount - writesBefore).toBe(1);
+  });
+
+  test("do not delay an ordinary one", async () => {
+    void a.acceptUnhurried(0);
+    const startMs = share.clock.monotonicMs();
+    expect(await a.acknowledge(1, 1, ACKNOWLEDGE.accept)).toBe("");
+    expect(share.clock.monotonicMs() - startMs).toBeLessThan(UNHURRIED_MS);
+    expect([share.state.startOffset, share.writesCount - writesBefore]).toEqual([2, 1]);
+  });
+
+  test("hold when their worker dies before the write", async () => {
+    void a.acceptUnhurried(0);
+    a.connection.close();
+    expect(await worker("b").fetch()).toBe("1-3#1");
+  });
+
+  test("are stored by a broker that stops", async () => {
+    const answer = a.acceptUnhurried(0);
+    await share.settle(share.service.handOver());
+    expect([await share.settle(answer), share.state.startOffset]).toEqual(["", 1]);
+  });
+
+  test("are written again after a failure", async () => {
+    share.writeError = "COORDINATOR_NOT_AVAILABLE";
+    const answer = a.acceptUnhurried(0);
+    await share.run(100);
+    share.writeError = undefined;
+    expect([await share.settle(answer), share.state.startOffset]).toEqual(["", 1]);
+  });
 });

@@ -15,6 +15,7 @@ import {
   type OpenMixed,
   type OpenQueue,
   PAYLOAD,
+  type PlainQueue,
 } from "./load.ts";
 
 const BULLMQ_VERSION = "6.9.14";
@@ -26,18 +27,23 @@ interface BullMq {
   readonly Queue: new (
     name: string,
     options: object,
-  ) => { addBulk(jobs: readonly object[]): Promise<unknown>; close(): Promise<void> };
-  readonly Worker: new (
+  ) => {
+    add(name: string, data: unknown, options: object): Promise<unknown>;
+    addBulk(jobs: readonly object[]): Promise<unknown>;
+    close(): Promise<void>;
+  };
+  readonly Worker: new <Data = MixedJob>(
     name: string,
-    handler: (job: { readonly data: MixedJob }) => Promise<void>,
+    handler: (job: { readonly data: Data }) => Promise<void>,
     options: object,
-  ) => { on(event: "completed", listener: () => void): void; close(): Promise<void> };
+  ) => { on(event: "completed", listener: () => void): void; close(force?: true): Promise<void> };
 }
 
 export interface BullMqPeer extends AsyncDisposable {
   readonly versions: string;
   readonly open: OpenQueue;
   readonly openMixed: OpenMixed;
+  openPlain<Job>(): PlainQueue<Job>;
 }
 
 export async function startBullMq(): Promise<BullMqPeer> {
@@ -96,6 +102,22 @@ export async function startBullMq(): Promise<BullMqPeer> {
         add: (jobs) => queue.addBulk(jobs.map((data) => ({ name: "job", data, opts }))),
         [Symbol.asyncDispose]: async () => {
           await Promise.all([...workers, queue].map((each) => each.close()));
+        },
+      };
+    },
+    openPlain: <Job>(): PlainQueue<Job> => {
+      const name = `jobs-${++queuesCount}`;
+      // Auto-pipelining would delay each lone command by a turn of the event loop.
+      const options = { connection: { host: HOST, port } };
+      const queue = new Queue(name, options);
+      let worker: InstanceType<BullMq["Worker"]> | undefined;
+      return {
+        add: (job) => queue.add("job", job, { removeOnComplete: true }),
+        work: (handler) => {
+          worker = new Worker<Job>(name, ({ data }) => handler(data), options);
+        },
+        [Symbol.asyncDispose]: async () => {
+          await Promise.all([worker?.close(true), queue.close()]);
         },
       };
     },

@@ -76,6 +76,14 @@ async function sampled(open: OpenQueue, concurrency: number): Promise<SampledQue
   return { sample, [Symbol.asyncDispose]: () => queue[Symbol.asyncDispose]() };
 }
 
+/** A queue whose options are all defaults. */
+export interface PlainQueue<Job> extends AsyncDisposable {
+  /** Resolves when the job is durable. */
+  add(job: Job): Promise<unknown>;
+  /** Starts the queue's only worker, which has one handler. */
+  work(handler: (job: Job) => Promise<void>): void;
+}
+
 export interface MixedJob {
   readonly id: number;
   readonly durationMs: number;

@@ -14,7 +14,7 @@ const SHAPES = [
   { name: "19 KB, 6 partitions", itemsCount: 400, partitions: 6, turnJobs: 200 },
 ] as const;
 /** The queues take short turns, so that a slow moment of the disk hits both. */
-const TURNS_PER_RUN = 7;
+const TURNS_PER_RUN = 5;
 /** V8 optimizes a function only after some thousand calls. */
 const WARM_UP_TURNS = 7;
 const TURN_LIMIT_MS = 60_000;

@@ -190,7 +190,6 @@ class GrpcServices {
       stream.givesFeedback = call.metadata.get("ottla-produce-feedback").length > 0;
       // The headers tell the producer that its login was accepted.
       if (stream.givesFeedback) call.sendMetadata(new Metadata());
-      writeDirectly(stream, call);
       serveProduce({ broker, ports, stream });
     });
     this.#bidi("Log/Fetch", CODECS.FetchRequest, (stream, broker, call) => {

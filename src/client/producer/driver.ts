@@ -283,8 +283,6 @@ export class ProducerDriver {
         },
         onResponse: () => {
           this.touch();
-          // Sends that waited for these batches then leave with this turn's drain.
-          this.#settle(this.core.takeSettled());
         },
         onEnd: (error, isClean) => {
           if (this.#streams.get(brokerId) === stream) this.#dropStream(brokerId, error, isClean);

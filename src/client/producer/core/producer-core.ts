@@ -522,18 +522,12 @@ export class ProducerCore<Attachment> {
     }
     const sends = this.#collect(sendable, nowMs);
     if (sends.length > 0) wakeAtMs = Math.min(wakeAtMs, nowMs + this.#options.stallMs);
-    const settled = this.takeSettled();
+    const settled = this.#settled;
     const compress = this.#compress;
+    this.#settled = [];
     this.#compress = [];
     const hungBrokers = [...hung];
     return { sends, compress, settled, metadataWanted, identityWanted, hungBrokers, wakeAtMs };
-  }
-
-  /** Returns the batches that have succeeded or failed. The next drain leaves them out. */
-  takeSettled(): readonly ProducerBatch<Attachment>[] {
-    const settled = this.#settled;
-    this.#settled = [];
-    return settled;
   }
 
   readonly #below = (bound: number): number => this.#prng.below(bound);

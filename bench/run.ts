@@ -21,7 +21,6 @@ import { cores, coresUnreplicated, idleCpu } from "./workloads/cores.ts";
 import { failover } from "./workloads/failover.ts";
 import { idleMemory, memorySlope, startup } from "./workloads/footprint.ts";
 import { groups } from "./workloads/groups.ts";
-import { http } from "./workloads/http.ts";
 import { jobs, orderPerKey } from "./workloads/jobs/jobs.ts";
 import { bytesPerJob, mixedLengths, rollingRestarts } from "./workloads/jobs/real-jobs.ts";
 import { jsonService } from "./workloads/json-service.ts";
@@ -75,7 +74,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds json-service http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; sweep, or its parts: ${Object.keys(sweep).join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds json-service registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; sweep, or its parts: ${Object.keys(sweep).join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -135,7 +134,6 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   clients: () => clients(runs, options.baseline),
   "sdk-builds": () => sdkBuilds(runs, options.baseline),
   "json-service": () => jsonService(runs, options.baseline),
-  http: () => http(runs),
   registry: () => registry(runs),
   apply: () => applyCheck(runs, Number(options.scale)),
   validation: () => validation(runs),

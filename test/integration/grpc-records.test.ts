@@ -136,6 +136,17 @@ test("Read searches by key and time, and says what it has left out", async () =>
   });
 });
 
+test("Read counts the records with a schema that its search cannot check", async () => {
+  const encoded = Buffer.from("\0\0\0\0\x01\nalice");
+  const topic = await newTopic("encoded", 1, [{ key: encoded, value: encoded }]);
+  for (const search of [{ key: Buffer.from("alice") }, { filter: "has(value.total)" }]) {
+    expect((await call("Read", { topic, ...search })).responses).toMatchObject([
+      { unchecked: { count: 1, reason: expect.stringContaining("names a schema") } },
+    ]);
+  }
+  expect((await call("Read", { topic, key: encoded })).records).toHaveLength(1);
+});
+
 test("deduplication ids are shared with the SDK, HTTP, the command and kafkajs", async () => {
   const topic = await newTopic("once", 1);
   const record = (n: number) => ({

@@ -58,7 +58,7 @@ beforeAll(async () => {
   producer = new Producer(cluster.clientOptions);
   await admin.createTopics([
     { name: "orders", partitions: 3 },
-    ...["typed", "named", "loose", "spelt", "held", "foreign"].map((name) => ({
+    ...["typed", "named", "loose", "spelt", "plain", "held", "foreign"].map((name) => ({
       name,
       partitions: 1,
     })),
@@ -90,6 +90,7 @@ beforeAll(async () => {
   for (const key of ['{"a":1.0,"b":20}', '{"b":2e1,"a":1}', '{"a":1.5,"b":20}']) {
     await api("POST /topics/loose/records?keySubject=loose-key", `{"key":${key},"value":"v"}`);
   }
+  for (const key of ['{"id": 7}', '{"id":8}', "7"]) await producer.send({ topic: "plain", key, value: "v" });
   await write("name", "alice");
   await write("name", "bob");
   await write("pair", { shop: "eu", id: 7 });
@@ -119,6 +120,7 @@ test.each<[string, Query, string]>([
   ["orders", { key: BINARY.toString("base64"), keyEncoding: "base64" }, "1-1"],
   ["orders", { key: "" }, "1-2"],
   ["named", { key: "alice" }, "0-0"],
+  ["plain", { key: '{\n  "id": 7\n}' }, "0-0"],
   ["loose", { key: '{"a":1,"b":20}' }, "0-0 0-1"],
   ["typed", { key: '{ "id": 7, "shop": "eu" }' }, "0-2"],
   ["typed", { filter: 'key == "bob"' }, "0-1"],

@@ -94,8 +94,8 @@ const LAYERS = {
   mirror: layer(`${PURE} ports ${server("concurrency backup")} api/kafka`),
   "api/services/inspect": layer(`${COMMON} client`, "node:buffer"),
   "api/services/gateway": layer(
-    `${API} server/concurrency adapters/system adapters gen client ${services("inspect")}`,
-    "node: @marcbachmann/cel-js lossless-json",
+    `${API} server/concurrency adapters/system adapters gen schema client ${services("inspect")}`,
+    "node: @marcbachmann/cel-js lossless-json re2js",
   ),
   "api/services/registry": layer(`${API} core/registry schema api/services/gateway`, "node:crypto"),
   "api/grpc": layer(

@@ -8,6 +8,6 @@ export function filterExpression(typed: string): string {
   const phrase = /^"(.+)"$/.exec(typed)?.[1];
   const isPhrase = phrase !== undefined && !phrase.includes('"');
   if (!isPhrase && CEL_SIGNS.test(typed)) return typed;
-  const test = `lowerAscii().contains(${JSON.stringify((isPhrase ? phrase : typed).toLowerCase())})`;
+  const test = `mentions(${JSON.stringify(isPhrase ? phrase : typed)})`;
   return `text.${test} || (key != null && key.${test})`;
 }

@@ -24,6 +24,12 @@ describe("the filter field", () => {
     },
   );
 
+  it("finds words that JSON has escaped", () => {
+    expect(matches("müller", null, '{"name":"M\\u00dcLLER"}')).toBe(true);
+    expect(matches("a/b", '"a\\/b"', null)).toBe(true);
+    expect(matches("müller", null, '{"name":"M\\u00f6ller"}')).toBe(false);
+  });
+
   it("finds a quoted phrase that has operators", () => {
     expect(matches('"retry (a=b)"', null, "a Retry (a=b) failed")).toBe(true);
   });

@@ -1,5 +1,8 @@
 /** The method Read. */
 
+import { isUtf8 } from "node:buffer";
+import { bufferOf } from "../../../adapters/system/buffer-of.ts";
+import { cannotDecode } from "../../services/gateway/filters/framed-part.ts";
 import { encodeMessage } from "../../../adapters/grpc/messages.ts";
 import { CODECS, type In, type Out } from "../../../gen/ottla.codecs.js";
 import type { Gateway } from "../../services/gateway/gateway.ts";
@@ -31,7 +34,8 @@ export function serveRead(call: RecordsCall): CallHandlers {
       start: startOf(given),
       allowGaps: given.allowGaps,
       wantsHeldBack: true,
-      key: given.key ?? undefined,
+      key: given.key && keyOf(given.key),
+      decoder: cannotDecode("Read decodes none; search over HTTP instead"),
       sinceMs: timeOf("since", given.since),
       untilMs: timeOf("until", given.until),
       filter: given.filter.trim() || undefined,
@@ -78,6 +82,11 @@ function responsesOf(topic: string, chunk: Chunk): readonly Out.ReadResponse[] {
   return lastFirst.reverse().map((each, index) => {
     return { ...(index === 0 ? once : { gaps: [], scanned: 0 }), remaining, heldBack, ...each };
   });
+}
+
+/** A search for text says so where a key has a schema. An encoded key starts with a byte of 0 or 1. */
+function keyOf(bytes: Uint8Array): Uint8Array | string {
+  return (bytes[0] ?? 0) > 1 && isUtf8(bytes) ? bufferOf(bytes).toString() : bytes;
 }
 
 function timeOf(field: string, ms: number | null | undefined): number | undefined {

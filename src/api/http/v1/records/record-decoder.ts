@@ -12,7 +12,7 @@ import type { Decoded, Part, SearchDecoder } from "../../../services/gateway/fil
 import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
 import type { RegistrySession } from "../../../services/registry/registry.ts";
 import type { RecordSchema } from "../subjects-contract.ts";
-import { framedPart, typeOf } from "./framed-part.ts";
+import { framedPart, typeOf } from "../../../services/gateway/filters/framed-part.ts";
 
 export type { Part };
 
@@ -55,16 +55,6 @@ export interface DecoderOptions {
   /** Called at the first record that names a schema. */
   readonly open: () => Promise<SchemaAccess>;
 }
-
-/** For a listener without the registry. A search must not take an encoded record for one that does not match. */
-export const NO_REGISTRY: SearchDecoder = {
-  forSearch: async (records, part) =>
-    records.map(
-      (record) =>
-        framedPart(record, part) && { error: "it names a schema, and http.apis lacks registry" },
-    ),
-  respellKey: async () => undefined,
-};
 
 export class RecordDecoder implements SearchDecoder {
   readonly #options: DecoderOptions;

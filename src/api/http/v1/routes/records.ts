@@ -21,7 +21,8 @@ import { requireQuota } from "../../quota.ts";
 import { NewRecord, ProduceQuery, ProduceResponse } from "../produce-contract.ts";
 import { refuseLikelyMistakes } from "../records/careful-write.ts";
 import { IDEMPOTENCY_KEY, withIdempotencyKey } from "../records/idempotency-key.ts";
-import { NO_REGISTRY, RecordDecoder } from "../records/record-decoder.ts";
+import { cannotDecode } from "../../../services/gateway/filters/framed-part.ts";
+import { RecordDecoder } from "../records/record-decoder.ts";
 import { encodeRecords } from "../records/record-encoder.ts";
 import {
   collectRecords,
@@ -154,7 +155,7 @@ async function sendRecords(
     sinceMs: since === undefined ? undefined : timeOf("since", since),
     untilMs: until === undefined ? undefined : timeOf("until", until),
     isolation,
-    decoder: decoder ?? (query.decode ? NO_REGISTRY : undefined),
+    decoder: decoder ?? (query.decode ? cannotDecode("http.apis lacks registry") : undefined),
     wantsHeldBack: true,
     allowGaps,
   };

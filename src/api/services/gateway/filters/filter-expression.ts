@@ -1,20 +1,12 @@
 /** Compiles and evaluates record filters, which are CEL expressions. A broker runs them in its filter thread. */
-import { type ASTNode, Environment } from "@marcbachmann/cel-js";
+import type { ASTNode } from "@marcbachmann/cel-js";
+import { parseFilter } from "./filter-language.ts";
 import { partsReadBy, textOf, withOnly } from "./filter-reads.ts";
 import { filterValue } from "./filter-value.ts";
 import type { FilterInput, Verdict } from "./search.ts";
 
 /** A reason can quote a part of the record. */
 const REASON_LENGTH = 200;
-
-const ENVIRONMENT = new Environment({ homogeneousAggregateLiterals: false })
-  .registerVariable("key", "dyn")
-  .registerVariable("value", "dyn")
-  .registerVariable("text", "string")
-  .registerVariable("headers", "map<string, dyn>")
-  .registerVariable("partition", "int")
-  .registerVariable("offset", "int")
-  .registerVariable("timestamp", "int");
 
 export interface Filter {
   (record: FilterInput): Verdict;
@@ -27,18 +19,14 @@ export interface Filter {
  * fails, such as one without a field that the expression reads, gets the reason.
  */
 export function compileFilter(expression: string): Filter {
-  const { error, type, valid } = ENVIRONMENT.check(expression);
-  if (!valid) throw new Error(error?.message);
-  if (type !== "bool" && type !== "dyn") {
-    throw new Error(`its type is ${type}; expected a condition such as value.total > 100`);
-  }
-  const evaluate = ENVIRONMENT.parse(expression);
+  const evaluate = parseFilter(expression);
   const reads = partsReadBy(expression);
   const [parses, readsNumbers] = [/value/, /partition|offset|timestamp/].map((names) =>
     names.test(expression),
   );
   const uses = membersReadBy(evaluate.ast);
   const members = uses.includes(undefined) ? undefined : [...new Set(uses as string[])];
+  const readsMember = uses.some((name) => name !== undefined);
   const test = ({ headers, key, offset, partition, timestamp, value }: FilterInput): Verdict => {
     try {
       const text = reads.value ? textOf(value) : null;
@@ -53,6 +41,9 @@ export function compileFilter(expression: string): Filter {
         timestamp: readsNumbers && BigInt(timestamp),
       };
       const result: unknown = evaluate(variables);
+      // `has` finds no field in text, which may be JSON with a flaw such as NaN.
+      if (result === false && readsMember && typeof variables.value === "string")
+        return "the filter reads a field, and the value is no JSON object";
       return typeof result === "boolean" ? result : "the filter gave neither true nor false";
     } catch (thrown) {
       const { message, summary = message } = thrown as Error & { summary?: string };

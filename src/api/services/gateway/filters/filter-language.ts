@@ -37,7 +37,7 @@ export function parseFilter(expression: string): ParseResult {
 }
 
 /** The nodes of a syntax tree, each before its operands. */
-export function nodesOf(tree: unknown): readonly ASTNode[] {
+function nodesOf(tree: unknown): readonly ASTNode[] {
   if (Array.isArray(tree)) return tree.flatMap(nodesOf);
   if (typeof tree !== "object" || tree === null || !("op" in tree)) return [];
   return [tree as ASTNode, ...nodesOf((tree as ASTNode).args)];

@@ -151,10 +151,13 @@ async function byKey(
     const spelt = await decoder?.respellKey(records[index] as RawRecord, wanted);
     sought.set(each.type, { value: comparable(spelt?.json ?? wanted), error: spelt?.error });
   }
+  const structure = /^\s*[[{]/.test(wanted) ? comparable(wanted) : undefined;
+  const isRespelt = ({ key }: RawRecord): boolean =>
+    typeof structure === "object" && isDeepStrictEqual(comparable(String(key)), structure);
   return records.map((record, index) => {
     if (isStored(record)) return true;
     const { error, json, type } = decoded?.[index] ?? {};
-    if (json === undefined) return error === undefined ? false : undecodable("key", error);
+    if (json === undefined) return error === undefined ? isRespelt(record) : undecodable("key", error);
     const { error: misfit, value } = sought.get(type) ?? {};
     if (keyText(json) === wanted || isDeepStrictEqual(comparable(json), value)) return true;
     // A string is sought without its quotes, which is no JSON.

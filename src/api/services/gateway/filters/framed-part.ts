@@ -6,7 +6,7 @@ import {
   SCHEMA_ID_HEADERS,
   unframe,
 } from "../../../../schema/framing.ts";
-import type { Part } from "../../../services/gateway/filters/search.ts";
+import type { Part, SearchDecoder } from "./search.ts";
 
 /** Ids start at 1, so a small big-endian number is never taken for a frame. */
 export function framedPart(record: RawRecord, part: Part): Framed | undefined {
@@ -15,6 +15,16 @@ export function framedPart(record: RawRecord, part: Part): Framed | undefined {
   const header = record.headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part]);
   const framed = unframe(data, header?.value);
   return framed !== undefined && "id" in framed && framed.id < 1 ? undefined : framed;
+}
+
+/** For a search that cannot decode. It must not take an encoded record for one that does not match. */
+export function cannotDecode(why: string): SearchDecoder {
+  const error = `it names a schema, and ${why}`;
+  return {
+    forSearch: async (records, part) =>
+      records.map((record) => framedPart(record, part) && { error }),
+    respellKey: async () => undefined,
+  };
 }
 
 /** Names the type of a payload that its schema has decoded. */

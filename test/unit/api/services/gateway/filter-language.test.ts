@@ -1,0 +1,37 @@
+import { expect, test } from "vitest";
+import { compileFilter } from "../../../../../src/api/services/gateway/filters/filter-expression.ts";
+
+const ORDER = '{"id":"42","n":42,"paid":"true","list":[42]}';
+const MIXED = expect.stringContaining("it compares text with");
+const NO_OBJECT = "the filter reads a field, and the value is no JSON object";
+
+const verdictOf = (filter: string, value = ORDER) =>
+  compileFilter(filter)({ partition: 1, offset: 0, timestamp: 0, key: "42", headers: [], value });
+
+test.each([
+  ["key == 42", MIXED],
+  ["42.5 != value.id", MIXED],
+  ['value.n == "42"', MIXED],
+  ["value.paid == true", MIXED],
+  ["(value.id) in [1, 42]", MIXED],
+  ['value.id == 42 || value.id == "42"', true],
+  ["int(value.id) == 42 && value.n == 42.0", true],
+  ["value.id == null", false],
+  ['key in [1, "42"] && partition in [1] && !(value.n in [1.5])', true],
+  ['"n" in value && 42 in value.list && value.list.all(n, n in [42])', true],
+  ["key in []", false],
+  ['key.matches("^[[:digit:]]+$") && text.matches(r"\\p{L}")', true],
+  ['key.matches("3")', false],
+  ['key.matches("(")', expect.stringContaining("missing closing )")],
+])("%s gives %s", (filter, verdict) => {
+  expect(verdictOf(filter)).toEqual(verdict);
+});
+
+test.each(['{"total":200,"tax":NaN}', '\ufeff{"total":200}', "plain"])(
+  "a field of %s cannot be checked, but its text can",
+  (value) => {
+    expect(verdictOf("has(value.total) && value.total > 100", value)).toBe(NO_OBJECT);
+    expect(verdictOf('has(value.total) || text != ""', value)).toBe(true);
+    expect(verdictOf('value == "other"', value)).toBe(false);
+  },
+);

@@ -1,6 +1,5 @@
 /** The names that `--only` takes, and the rows that start Ottla clusters of their own. */
 
-import { http } from "../workloads/http.ts";
 import { type Build, startBuild } from "./clusters.ts";
 import type { Side } from "./comparison.ts";
 import { deviceBytesPerByte } from "./everyday.ts";
@@ -15,7 +14,6 @@ import { partitionsCpu } from "./thousands.ts";
 import type { WarmUpLimits } from "./warm-up.ts";
 
 const HTTP_COST_PAIRS = 7;
-const HTTP_PRODUCE_PAIRS = 3;
 
 interface Context extends WarmUpLimits {
   readonly journal: Journal;
@@ -73,17 +71,6 @@ export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
       const cluster = await startBuild(build);
       journal.add(side, round, { clusterStart: (performance.now() - began) / 1e3 });
       await cluster.stop();
-    },
-  },
-  "http-produce": {
-    seconds: 20,
-    async run({ journal, side, scale }) {
-      // The workload starts brokers of this build only.
-      if (side !== "ottla") return;
-      const [overHttp, sdk] = await http(Math.ceil(HTTP_PRODUCE_PAIRS * scale));
-      for (const [index, httpProduce] of (overHttp?.values ?? []).entries()) {
-        journal.add(side, index + 1, { httpProduce, sdkProduce: sdk?.values[index] as number });
-      }
     },
   },
   "http-unused": {

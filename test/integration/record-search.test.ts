@@ -90,7 +90,8 @@ beforeAll(async () => {
   for (const key of ['{"a":1.0,"b":20}', '{"b":2e1,"a":1}', '{"a":1.5,"b":20}']) {
     await api("POST /topics/loose/records?keySubject=loose-key", `{"key":${key},"value":"v"}`);
   }
-  for (const key of ['{"id": 7}', '{"id":8}', "7"]) await producer.send({ topic: "plain", key, value: "v" });
+  for (const key of ['{"id": 7}', '{"id":8}', "7"])
+    await producer.send({ topic: "plain", key, value: "v" });
   await write("name", "alice");
   await write("name", "bob");
   await write("pair", { shop: "eu", id: 7 });

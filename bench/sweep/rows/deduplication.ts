@@ -4,9 +4,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, Producer } from "../../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../../src/testing/index.ts";
 import type { Figure } from "../../report.ts";
+import { type BullMqPeer, startBullMq } from "../../workloads/jobs/bullmq.ts";
+import { processSeconds } from "../../workloads/processor.ts";
 import { compare } from "../compare.ts";
 import { clusterSeconds, microsPerUnit } from "../costs.ts";
-import { type Additions, startAdditions } from "../deduplication/bullmq-additions.ts";
 import { orderOf } from "../orders.ts";
 import type { Rows, Sweep } from "../sweep.ts";
 
@@ -36,7 +37,7 @@ export const ROWS: Rows = { deduplication };
 
 async function deduplication({ runs, scale }: Sweep): Promise<Figure[]> {
   await using cluster = await startCluster({ brokers: 1 });
-  await using additions = await startAdditions();
+  await using peer = await startBullMq();
   const figures: Figure[] = [];
   for (const [name, full] of Object.entries(SHAPES)) {
     const shape = { ...full, count: Math.ceil(full.count * scale) };
@@ -47,7 +48,7 @@ async function deduplication({ runs, scale }: Sweep): Promise<Figure[]> {
       runs,
       ours: ["Ottla", () => sendCost(cluster, shape)],
       // Redis has no compiler to warm up, and BullMQ's client is slow.
-      theirs: ["Redis", () => addCost(additions, { ...shape, count: Math.ceil(shape.count / 3) })],
+      theirs: ["Redis", () => addCost(peer, { ...shape, count: Math.ceil(shape.count / 3) })],
     });
     figures.push(...compared);
   }
@@ -78,11 +79,12 @@ async function sendCost(cluster: Cluster, shape: Shape): Promise<number> {
   return micros;
 }
 
-async function addCost(additions: Additions, shape: Shape): Promise<number> {
+async function addCost(peer: BullMqPeer, shape: Shape): Promise<number> {
   const { itemsCount, ttlMs: ttl = HOUR_MS } = shape;
-  const queue = additions.open(crypto.randomUUID());
+  const queue = peer.openBare();
+  const seconds = (): number => processSeconds(peer.redisPid);
   try {
-    const micros = await costOf(shape, 0, additions.seconds, (index, id) =>
+    const micros = await costOf(shape, 0, seconds, (index, id) =>
       queue.add("job", orderOf(index, itemsCount), { deduplication: { id, ttl } }),
     );
     assert.equal(await queue.count(), idsCountOf(shape));

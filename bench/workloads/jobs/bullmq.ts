@@ -29,6 +29,7 @@ interface BullMq {
     options: object,
   ) => {
     add(name: string, data: unknown, options: object): Promise<unknown>;
+    count(): Promise<number>;
     addBulk(jobs: readonly object[]): Promise<unknown>;
     close(): Promise<void>;
   };
@@ -41,6 +42,9 @@ interface BullMq {
 
 export interface BullMqPeer extends AsyncDisposable {
   readonly versions: string;
+  readonly redisPid: number;
+  /** A new queue with BullMQ's own interface, and no worker. */
+  openBare(): InstanceType<BullMq["Queue"]>;
   readonly open: OpenQueue;
   readonly openMixed: OpenMixed;
   openPlain<Job>(): PlainQueue<Job>;
@@ -75,6 +79,8 @@ export async function startBullMq(): Promise<BullMqPeer> {
   let queuesCount = 0;
   return {
     versions: `BullMQ ${BULLMQ_VERSION}, Redis ${/version=([\d.]+)/.exec(log)?.[1]}`,
+    redisPid: redis.pid as number,
+    openBare: () => new Queue(`jobs-${++queuesCount}`, { connection: { host: HOST, port } }),
     open: async (concurrency, onDone) => {
       const name = `jobs-${++queuesCount}`;
       const queue = new Queue(name, { connection });

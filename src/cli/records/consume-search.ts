@@ -1,7 +1,7 @@
 /** `--key`, `--filter` and the two times of `ottla consume`. They select the same records as the HTTP API. */
 import type { Command } from "commander";
-import { framedPart, typeOf } from "../../api/services/gateway/filters/framed-part.ts";
 import { compileFilter } from "../../api/services/gateway/filters/filter-expression.ts";
+import { framedPart, typeOf } from "../../api/services/gateway/filters/framed-part.ts";
 import {
   checkTimes,
   type Decoded,

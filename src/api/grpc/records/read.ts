@@ -1,10 +1,10 @@
 /** The method Read. */
 
 import { isUtf8 } from "node:buffer";
-import { bufferOf } from "../../../adapters/system/buffer-of.ts";
-import { cannotDecode } from "../../services/gateway/filters/framed-part.ts";
 import { encodeMessage } from "../../../adapters/grpc/messages.ts";
+import { bufferOf } from "../../../adapters/system/buffer-of.ts";
 import { CODECS, type In, type Out } from "../../../gen/ottla.codecs.js";
+import { cannotDecode } from "../../services/gateway/filters/framed-part.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import { type Cursor, decodeCursor, encodeCursor } from "../../services/gateway/read/cursor.ts";
 import { type Page, readPage } from "../../services/gateway/read/read.ts";

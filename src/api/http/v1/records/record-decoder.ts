@@ -8,11 +8,11 @@ import type { Version } from "../../../../core/registry/types.ts";
 import type { Ports } from "../../../../ports/ports.ts";
 import { type Framed, readMessageIndexes } from "../../../../schema/framing.ts";
 import type { SchemaWorker } from "../../../../schema/worker.ts";
+import { framedPart, typeOf } from "../../../services/gateway/filters/framed-part.ts";
 import type { Decoded, Part, SearchDecoder } from "../../../services/gateway/filters/search.ts";
 import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
 import type { RegistrySession } from "../../../services/registry/registry.ts";
 import type { RecordSchema } from "../subjects-contract.ts";
-import { framedPart, typeOf } from "../../../services/gateway/filters/framed-part.ts";
 
 export type { Part };
 

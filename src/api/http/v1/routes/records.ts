@@ -5,6 +5,7 @@ import type { RawRecord, ScheduleFields } from "../../../../client/index.ts";
 import { isoTime } from "../../../../core/base/iso-time.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
+import { cannotDecode } from "../../../services/gateway/filters/framed-part.ts";
 import { searchKey } from "../../../services/gateway/filters/search.ts";
 import type { Gateway } from "../../../services/gateway/gateway.ts";
 import { produceRecords } from "../../../services/gateway/produce.ts";
@@ -21,7 +22,6 @@ import { requireQuota } from "../../quota.ts";
 import { NewRecord, ProduceQuery, ProduceResponse } from "../produce-contract.ts";
 import { refuseLikelyMistakes } from "../records/careful-write.ts";
 import { IDEMPOTENCY_KEY, withIdempotencyKey } from "../records/idempotency-key.ts";
-import { cannotDecode } from "../../../services/gateway/filters/framed-part.ts";
 import { RecordDecoder } from "../records/record-decoder.ts";
 import { encodeRecords } from "../records/record-encoder.ts";
 import {

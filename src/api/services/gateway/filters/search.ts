@@ -157,7 +157,8 @@ async function byKey(
   return records.map((record, index) => {
     if (isStored(record)) return true;
     const { error, json, type } = decoded?.[index] ?? {};
-    if (json === undefined) return error === undefined ? isRespelt(record) : undecodable("key", error);
+    if (json === undefined)
+      return error === undefined ? isRespelt(record) : undecodable("key", error);
     const { error: misfit, value } = sought.get(type) ?? {};
     if (keyText(json) === wanted || isDeepStrictEqual(comparable(json), value)) return true;
     // A string is sought without its quotes, which is no JSON.

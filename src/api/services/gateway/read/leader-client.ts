@@ -114,7 +114,7 @@ export class LeaderClient {
       // The last batch may have overdrawn the credit.
       const creditBytes = fetched.bytes + bytes - grantedBytes;
       grantedBytes += creditBytes;
-      if (bytes > 0) stream.send({ start: [], stop: [], creditBytes, readCommitted });
+      if (bytes > 0) stream.send({ start: [], stop: [], limits: [], creditBytes, readCommitted });
       else resolve({ topic, partition, error, leader, ...fetched });
     };
     const stream = connection.openFetch({
@@ -138,6 +138,7 @@ export class LeaderClient {
       stream.send({
         start: [{ ...start, currentLeaderEpoch: NONE, maxBytes: 0 }],
         stop: [],
+        limits: [],
         creditBytes: grantedBytes,
         readCommitted,
       });

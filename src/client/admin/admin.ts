@@ -251,7 +251,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Returns all topics, or those of `options.topics` that exist. They are sorted by name. */
+  /** Returns all topics, or those of the option `topics` that exist. They are sorted by name. */
   async listTopics(options: TopicSelectionOptions = {}): Promise<readonly TopicDescription[]> {
     const { topics: names, ...checked } = parse.topicSelectionOptions(options);
     const { has, only } = topicSelection(names);

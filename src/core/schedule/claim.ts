@@ -5,8 +5,8 @@ import type { TopicConfig } from "../config/topic-config.ts";
 import type { OttlaError } from "../model/errors.ts";
 import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
 import { BatchBuilder } from "../record/records.ts";
-import type { PendingRecord } from "./due-records.ts";
 import { receiptsOfClaim } from "./receipts.ts";
+import type { PendingRecord } from "./records.ts";
 import {
   appendDelivery,
   type Change,

@@ -3,13 +3,7 @@ import type { Offset } from "../model/ids.ts";
 import { compareDue, type DuePlace } from "../model/schedules.ts";
 import { type Entry, LAST_PLACE } from "./index-draft.ts";
 import type { RecentWrites } from "./recent-writes.ts";
-import { deliveredBytes, idOfKey, type Timing } from "./records.ts";
-
-export interface PendingRecord extends DuePlace {
-  readonly key: string;
-  readonly timing: Timing;
-  readonly content: Uint8Array;
-}
+import { deliveredBytes, idOfKey, type PendingRecord } from "./records.ts";
 
 /** What is known about clients' writes of the records' ids. */
 export interface Rivals {

@@ -1,6 +1,6 @@
 /** The changes to one lane that the index has in memory, and how a scan combines them with the database. */
 import { compareDue, type DuePlace } from "../model/schedules.ts";
-import type { PendingRecord } from "./due-records.ts";
+import type { PendingRecord } from "./records.ts";
 
 export interface DraftRecord extends PendingRecord {
   /** As in the log. */

@@ -1,6 +1,6 @@
 /** Decides when the rights and the quota of a record's owner allow its delivery. */
 import type { ScheduleStop } from "../model/schedules.ts";
-import type { PendingRecord } from "./due-records.ts";
+import type { PendingRecord } from "./records.ts";
 import { deliveredBytes, idOfKey, type Owner } from "./records.ts";
 
 export interface OwnerAccess {

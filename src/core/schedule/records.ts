@@ -14,7 +14,7 @@
  */
 import { EMPTY_BYTES, readInt32, text, writeInt32 } from "../base/bytes.ts";
 import type { PartitionIndex, ProducerId, TopicId } from "../model/ids.ts";
-import { DELIVERY_HEADERS, isGeneratedId } from "../model/schedules.ts";
+import { DELIVERY_HEADERS, type DuePlace, isGeneratedId } from "../model/schedules.ts";
 import { BATCH_HEADER_BYTES, type BatchHeader, writeBatchHeader } from "../record/batch.ts";
 import { RecordCursor } from "../record/record-cursor.ts";
 import {
@@ -77,6 +77,12 @@ export interface Timing {
   readonly reservation?: Reservation | undefined;
   /** In an expiry lane, in the place of `reservation`. From metadata.version 14. */
   readonly reservations?: readonly Reservation[] | undefined;
+}
+
+export interface PendingRecord extends DuePlace {
+  readonly key: string;
+  readonly timing: Timing;
+  readonly content: Uint8Array;
 }
 
 export interface Claim {

@@ -5,7 +5,7 @@
  */
 import { NONE } from "../model/ids.ts";
 import { SHARED_EXPIRY_METADATA_VERSION } from "../model/metadata-version.ts";
-import type { PendingRecord } from "./due-records.ts";
+import type { PendingRecord } from "./records.ts";
 import {
   type Change,
   idOfKey,

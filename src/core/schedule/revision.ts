@@ -1,7 +1,7 @@
 /** Names a pending record as it was listed, so that cancelling it leaves a replacement alone. */
 import { utf8 } from "../base/bytes.ts";
 import { murmur2 } from "../base/murmur2.ts";
-import type { PendingRecord } from "./due-records.ts";
+import type { PendingRecord } from "./records.ts";
 
 export function revisionOf(record: PendingRecord): string {
   return `${record.offset}-${record.timing.ranMs ?? 0}-${checksumOf(record)}`;

@@ -4,7 +4,7 @@
  */
 import { partitionOfKey } from "../base/murmur2.ts";
 import type { PartitionIndex } from "../model/ids.ts";
-import type { PendingRecord } from "./due-records.ts";
+import type { PendingRecord } from "./records.ts";
 import {
   type Change,
   keyOfContent,

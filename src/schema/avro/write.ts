@@ -47,7 +47,7 @@ export class AvroWriters {
       case "boolean":
         return (tap, value) => tap.writeBoolean((check(value) ?? refuse(value)) as boolean);
       case "string":
-        return (tap, value) => tap.writeString((check(value) ?? refuse(value)) as string);
+        return (tap, value) => writeString(tap, (check(value) ?? refuse(value)) as string);
       case "float":
         return (tap, value) => tap.writeFloat((check(value) ?? refuse(value)) as number);
       case "double":
@@ -87,7 +87,7 @@ export class AvroWriters {
       if (keys.length > 0) tap.writeLong(keys.length);
       for (const key of keys) {
         try {
-          tap.writeString(String(key));
+          writeString(tap, String(key));
           write(tap, isMap ? value.get(key) : value[key]);
         } catch (thrown) {
           throw below([String(key)], thrown);
@@ -172,6 +172,11 @@ export class AvroWriters {
   #mismatch(type: AvroType, value: unknown): Mismatch {
     return new Mismatch(`expected ${this.#values.expected(type)}, but got ${shown(value)}`);
   }
+}
+
+/** In a short string, avsc would write half of a surrogate pair as bytes that are not UTF-8. */
+function writeString(tap: Tap, text: string): void {
+  tap.writeString(text.toWellFormed());
 }
 
 /** The index of the one branch that passes the test, or -1 if none or several do. */

@@ -19,7 +19,7 @@ import {
 import type { DuePlace, ScheduleStop } from "../../core/model/schedules.ts";
 import type { BrokerBatch } from "../../core/replica/share-messages.ts";
 import { draftClaim, refusalOfPending } from "../../core/schedule/claim.ts";
-import { DueRecords, type PendingRecord, type Taken } from "../../core/schedule/due-records.ts";
+import { DueRecords, type Taken } from "../../core/schedule/due-records.ts";
 import { LAST_PLACE } from "../../core/schedule/index-draft.ts";
 import {
   isSequenceGap,
@@ -31,6 +31,7 @@ import {
 } from "../../core/schedule/lane-state.ts";
 import { chargeRuns, type OwnerAccess, OwnerGate } from "../../core/schedule/owners.ts";
 import type { RecentWrites } from "../../core/schedule/recent-writes.ts";
+import type { PendingRecord } from "../../core/schedule/records.ts";
 import {
   batchOfClaim,
   type Change,

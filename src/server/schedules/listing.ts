@@ -10,9 +10,9 @@ import {
   type StoppedSchedules,
 } from "../../core/model/schedules.ts";
 import { refusalOfPending } from "../../core/schedule/claim.ts";
-import type { PendingRecord } from "../../core/schedule/due-records.ts";
 import { FIRST_PLACE } from "../../core/schedule/index-draft.ts";
 import { denial } from "../../core/schedule/owners.ts";
+import type { PendingRecord } from "../../core/schedule/records.ts";
 import { idOfKey, laneTarget, recordKey } from "../../core/schedule/records.ts";
 import { revisionOf } from "../../core/schedule/revision.ts";
 import { partitionByKey } from "../../core/schedule/routing.ts";

@@ -208,3 +208,8 @@ describe.each([
     expect(schema.decode(schema.encode(value))).toEqual({ text: "true" });
   });
 });
+
+it("Avro writes half of a surrogate pair as the replacement character", () => {
+  const schema = parse("AVRO", { type: "map", values: "string" });
+  expect(schema.encode({ "\ud83d": "a\ud83d" })).toEqual(schema.encode({ "\ufffd": "a\ufffd" }));
+});

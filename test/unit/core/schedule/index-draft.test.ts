@@ -3,7 +3,6 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compareBytes, text, utf8 } from "../../../../src/core/base/bytes.ts";
 import { compareDue, type DuePlace } from "../../../../src/core/model/schedules.ts";
-import type { PendingRecord } from "../../../../src/core/schedule/due-records.ts";
 import {
   dueKey,
   type Entry,
@@ -13,6 +12,7 @@ import {
   placeOfKey,
   unpackChange,
 } from "../../../../src/core/schedule/index-draft.ts";
+import type { PendingRecord } from "../../../../src/core/schedule/records.ts";
 import { type Change, pack, type Timing, unpack } from "../../../../src/core/schedule/records.ts";
 import { type Holder, keptAfterClaim } from "../../../../src/core/schedule/reservations.ts";
 

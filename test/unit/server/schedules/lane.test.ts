@@ -5,7 +5,7 @@ import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { readBatchHeader } from "../../../../src/core/record/batch.ts";
 import { ProducerStates } from "../../../../src/core/replica/producer-states.ts";
 import { draftClaim } from "../../../../src/core/schedule/claim.ts";
-import { DueRecords, type PendingRecord } from "../../../../src/core/schedule/due-records.ts";
+import { DueRecords } from "../../../../src/core/schedule/due-records.ts";
 import { LAST_PLACE } from "../../../../src/core/schedule/index-draft.ts";
 import {
   isSequenceGap,
@@ -16,6 +16,7 @@ import {
 } from "../../../../src/core/schedule/lane-state.ts";
 import { OwnerGate } from "../../../../src/core/schedule/owners.ts";
 import { RecentWrites } from "../../../../src/core/schedule/recent-writes.ts";
+import type { PendingRecord } from "../../../../src/core/schedule/records.ts";
 import {
   batchOfClaim,
   type Claim,

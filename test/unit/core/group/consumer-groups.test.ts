@@ -16,6 +16,7 @@ import {
   NewMember,
   RETENTION_MS,
 } from "../../../support/consumer-shard.ts";
+import { listedGroups } from "./listed-groups.ts";
 
 const UNDER_MIN_ISR = { code: "COORDINATOR_NOT_AVAILABLE", message: "too few replicas" } as const;
 
@@ -60,7 +61,7 @@ describe("heartbeats", () => {
     expect(world.shard.takeRebalancing()).toEqual(["g"]);
     expect(b.step()).toMatchObject({ heartbeatIntervalMs: 1_500, isPending: false });
     expect([...a.owned, ...b.owned].sort(compareText)).toEqual([0, 1, 2, 3]);
-    expect(world.shard.list()).toMatchObject([{ type: "consumer", state: "Stable" }]);
+    expect(listedGroups(world.shard)).toMatchObject([{ type: "consumer", state: "Stable" }]);
   });
 
   test("an answer waits until its records are committed", () => {
@@ -303,7 +304,7 @@ describe("offsets", () => {
     a.leave();
     b.leave();
     expect(remove()).toBeUndefined();
-    expect([world.shard.list(), compacted(world.log.flat())]).toEqual([[], []]);
+    expect([listedGroups(world.shard), compacted(world.log.flat())]).toEqual([[], []]);
   });
 });
 
@@ -352,7 +353,7 @@ describe("migration", () => {
     a.leave();
     converge(x, y);
     world.failOver();
-    expect(world.shard.list()).toMatchObject([{ type: "classic", state: "Stable" }]);
+    expect(listedGroups(world.shard)).toMatchObject([{ type: "classic", state: "Stable" }]);
     expect([x.id, y.id, x.owned.length, y.owned.length]).toEqual([...ids, 3, 3]);
     expect(x.generation).toBeGreaterThan(epoch);
     const all = world.shard.fetch({ groupId: "g", partitions: null, requireStable: false });
@@ -420,7 +421,11 @@ describe("migration", () => {
     world.commit("", -1, 0, { groupId: "older" });
     world.heartbeat({ ...a.request, groupId: "newer" });
     a.step();
-    expect(world.shard.list().map(({ groupId }) => groupId)).toEqual(["newer", "g", "older"]);
+    expect(listedGroups(world.shard).map(({ groupId }) => groupId)).toEqual([
+      "newer",
+      "g",
+      "older",
+    ]);
   });
 
   test("an empty group takes the protocol of its next member", () => {
@@ -431,6 +436,6 @@ describe("migration", () => {
     expect([world.shard.typeOf("g"), a.owned]).toEqual(["consumer", [0, 1, 2, 3]]);
     a.leave();
     converge(new ClassicMember(world, "x"));
-    expect(world.shard.list()).toMatchObject([{ type: "classic", state: "Stable" }]);
+    expect(listedGroups(world.shard)).toMatchObject([{ type: "classic", state: "Stable" }]);
   });
 });

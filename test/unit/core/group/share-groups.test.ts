@@ -1,4 +1,5 @@
 /** Share groups in a shard: membership, the fencing of stored state, administration and replay. */
+
 import { beforeEach, describe, expect, test } from "vitest";
 import type { PartitionsResult } from "../../../../src/core/group/calls.ts";
 import { decodeShareRecord, groupRecord } from "../../../../src/core/group/share/records.ts";
@@ -13,6 +14,7 @@ import {
   SESSION_MS,
   ShareGroupWorld,
 } from "../../../support/share-group-world.ts";
+import { listedGroups } from "./listed-groups.ts";
 
 const STATE: SharePartitionState = {
   startOffset: 2 ** 40,
@@ -116,7 +118,9 @@ describe("membership", () => {
     expect(answer()).toBeUndefined();
     world.commit();
     expect(answer()).toMatchObject({ memberEpoch: 2, assignment: [{ partitions: [0, 1] }] });
-    expect(world.shard.list()).toMatchObject([{ type: "share", state: "Stable", membersCount: 1 }]);
+    expect(listedGroups(world.shard)).toMatchObject([
+      { type: "share", state: "Stable", membersCount: 1 },
+    ]);
   });
 
   test("an unchanged heartbeat writes nothing and does not wait for share state", () => {
@@ -155,7 +159,7 @@ describe("membership", () => {
   test("a full group and an oversized subscription are refused without a trace", () => {
     const names = Array.from({ length: 200 }, (_, index) => `${index}`.padEnd(30_000, "x"));
     expect(world.heartbeat("a", 0, names).error?.code).toBe("GROUP_MAX_SIZE_REACHED");
-    expect([world.shard.list(), world.log]).toEqual([[], []]);
+    expect([listedGroups(world.shard), world.log]).toEqual([[], []]);
     for (let index = 0; index < MAX_SIZE; index++) join(`m${index}`);
     expect(join("late").error?.code).toBe("GROUP_MAX_SIZE_REACHED");
     expect(join("m0").error).toBeUndefined();

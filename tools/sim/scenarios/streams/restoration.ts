@@ -93,7 +93,9 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       await one.app.close();
       const two = stage.start("two");
       await stage.until(() => two.app.status().records.restored > 0, true);
-      assert(two.app.status().tasks.every(({ restoreLag }) => restoreLag > 0));
+      // Each task looks up the end of its changelog in its own time.
+      const lagging = () => two.app.status().tasks.map(({ restoreLag }) => restoreLag > 0);
+      await stage.until(lagging, [true, true]);
       const three = stage.start("three");
       await stage.until(() => three.app.status().warmUps.length, 1);
       void two.app.close();

@@ -12,6 +12,7 @@ import * as transactionsApi from "../../src/api/http/v1/transactions-contract.ts
 import { Consumer, Producer } from "../../src/client/index.ts";
 import { compareText } from "../../src/core/base/text.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { RUNAWAY_FILTER } from "../../tools/support/runaway-filter.ts";
 import { callApi, openTail } from "../support/http-api.ts";
 
 let cluster: Cluster;
@@ -219,7 +220,7 @@ describe("reading records", () => {
   test("stops a filter that runs away, and then runs the next one", async () => {
     const trap = await newTopic("trap", 1, { value: `${"a".repeat(60)}!` });
     const filtered = (filter: string) => api(`GET ${trap}?filter=${encodeURIComponent(filter)}`);
-    const runaway = filtered('text.matches("^(a+)+$")');
+    const runaway = filtered(RUNAWAY_FILTER);
     expect((await fetch(`${cluster.httpUrl}/health/ready`)).status).toBe(200);
     expect((await runaway).json.error.message).toContain("simplify");
     expect((await filtered('text.endsWith("!")')).json.records).toHaveLength(1);

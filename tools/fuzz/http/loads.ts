@@ -1,4 +1,5 @@
 /** Costly input that is not in a request: stored records, schemas and filters, and clients that stall. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { BATCH_HEADER_BYTES } from "../../../src/core/record/batch.ts";
@@ -7,6 +8,7 @@ import { frame } from "../../../src/schema/framing.ts";
 import { eventually } from "../../support/eventually.ts";
 import { rawBatch } from "../../support/raw-client.ts";
 import { RawKafkaClient } from "../../support/raw-kafka-client.ts";
+import { RUNAWAY_FILTER } from "../../support/runaway-filter.ts";
 import { batchOf, emptyRecords, withHeaders } from "../cost/batches.ts";
 import { grpcCall, grpcFrame, grpcSession } from "../cost/senders.ts";
 import type { Target } from "../cost/target.ts";
@@ -134,7 +136,7 @@ export const LOADS: Readonly<Record<string, Load>> = {
     const read = (filter: string) =>
       `GET ${recordsPath(topic)}?filter=${encodeURIComponent(filter)}`;
     const doubled = `cel.bind(a, text + text, ${"cel.bind(a, a + a, ".repeat(22)}size(bytes(a)) < 0${")".repeat(23)}`;
-    const filters = ['text.matches("^(a+)+$")', doubled];
+    const filters = [RUNAWAY_FILTER, doubled];
     return () => {
       const sockets = list(60, (index) =>
         stalled(target.httpPort, head(read(filters[index % 2] ?? ""))),

@@ -1,4 +1,5 @@
 /** How clients share the gateway's memory, its filter threads and the event loop. */
+
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "../../../../../src/adapters/system/system-clock.ts";
 import { systemTimers } from "../../../../../src/adapters/system/system-timers.ts";
@@ -9,6 +10,7 @@ import { GATEWAY_LIMITS } from "../../../../../src/api/services/gateway/limits.t
 import { ReadMemory } from "../../../../../src/api/services/gateway/read/read-memory.ts";
 import { FairTurns } from "../../../../../src/server/concurrency/fair-turns.ts";
 import { runInTurns } from "../../../../../src/server/concurrency/in-turns.ts";
+import { RUNAWAY_FILTER } from "../../../../../tools/support/runaway-filter.ts";
 
 const PORTS = {
   timers: systemTimers,
@@ -42,7 +44,7 @@ describe("jobs", () => {
       filters.match({ filter, owner: { caller: "anonymous", connection, signal } }, [RECORD]);
     const gone = new AbortController();
     const costly = Array.from({ length: 20 }, (_, at) =>
-      match('text.matches("^(a+)+$")', at, gone.signal).catch(({ code }) => code),
+      match(RUNAWAY_FILTER, at, gone.signal).catch(({ code }) => code),
     );
     expect(await match("true", 20)).toEqual([true]);
     gone.abort();

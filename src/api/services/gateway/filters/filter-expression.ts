@@ -1,6 +1,6 @@
 /** Compiles and evaluates record filters, which are CEL expressions. A broker runs them in its filter thread. */
 import type { ASTNode } from "@marcbachmann/cel-js";
-import { parseFilter } from "./filter-language.ts";
+import { parseFilter, pathsOfHas } from "./filter-language.ts";
 import { partsReadBy, textOf, withOnly } from "./filter-reads.ts";
 import { filterValue } from "./filter-value.ts";
 import type { FilterInput, Verdict } from "./search.ts";
@@ -26,7 +26,7 @@ export function compileFilter(expression: string): Filter {
   );
   const uses = membersReadBy(evaluate.ast);
   const members = uses.includes(undefined) ? undefined : [...new Set(uses as string[])];
-  const readsMember = uses.some((name) => name !== undefined);
+  const paths = pathsOfHas(evaluate);
   const test = ({ headers, key, offset, partition, timestamp, value }: FilterInput): Verdict => {
     try {
       const text = reads.value ? textOf(value) : null;
@@ -42,8 +42,8 @@ export function compileFilter(expression: string): Filter {
       };
       const result: unknown = evaluate(variables);
       // `has` finds no field in text, which may be JSON with a flaw such as NaN.
-      if (result === false && readsMember && typeof variables.value === "string")
-        return "the filter reads a field, and the value is no JSON object";
+      if (result === false && paths.some((path) => isTextAt(variables.value, path)))
+        return "the filter looks for a field in text";
       return typeof result === "boolean" ? result : "the filter gave neither true nor false";
     } catch (thrown) {
       const { message, summary = message } = thrown as Error & { summary?: string };
@@ -51,6 +51,11 @@ export function compileFilter(expression: string): Filter {
     }
   };
   return Object.assign(test, { members });
+}
+
+function isTextAt(value: unknown, path: readonly string[]): boolean {
+  const part = path.reduce((each, name) => (each as Record<string, unknown> | null)?.[name], value);
+  return typeof part === "string";
 }
 
 /** The `name` of each `value.name` in a syntax tree, and undefined for each other use of `value` or `text`. */

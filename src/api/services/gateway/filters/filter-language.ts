@@ -16,15 +16,14 @@ const ENVIRONMENT: Environment = new Environment({ homogeneousAggregateLiterals:
   .registerVariable("partition", "int")
   .registerVariable("offset", "int")
   .registerVariable("timestamp", "int")
-  .registerOperator("dyn<string> == int", mismatch("a number", "int"))
-  .registerOperator("dyn<string> == double", mismatch("a number", "double"))
-  .registerOperator("dyn<string> == bool", mismatch("true or false", "bool"))
   .registerFunction("string.mentions(string): bool", mentions)
-  // These two stand in for `in` and `matches`, which the library does not let us replace.
-  .registerOperator("V <= list<V>", (key: unknown, value: unknown) => isListed({ key, value }))
+  // It stands in for `matches`, which the library does not let us replace.
   .registerFunction("string.re2find(string): bool", re2Find);
 
-const isListed: ParseResult = ENVIRONMENT.parse("value.exists(item, item == key)");
+/** What the library's type check adds to the node of an operator. */
+interface Checked {
+  handle: (left: unknown, right: unknown, ...rest: unknown[]) => unknown;
+}
 
 /** Throws if the expression is invalid or cannot be true or false. */
 export function parseFilter(expression: string): ParseResult {
@@ -33,7 +32,23 @@ export function parseFilter(expression: string): ParseResult {
   if (type !== "bool" && type !== "dyn") {
     throw new Error(`its type is ${type}; expected a condition such as value.total > 100`);
   }
-  return ENVIRONMENT.parse(nodesOf(ENVIRONMENT.parse(expression).ast).reduce(standIn, expression));
+  const filter = ENVIRONMENT.parse(
+    nodesOf(ENVIRONMENT.parse(expression).ast).reduce(withRe2, expression),
+  );
+  filter.check();
+  for (const node of nodesOf(filter.ast)) {
+    if (["==", "!=", "in"].includes(node.op)) refuseMixedTypes(node as ASTNode & Checked);
+  }
+  return filter;
+}
+
+/** The names that lead from `value` to each object in which `has` looks for a field. */
+export function pathsOfHas({ ast }: ParseResult): readonly (readonly string[])[] {
+  const namesOf = ({ args, op }: ASTNode): readonly string[] =>
+    op === "." ? [...namesOf(args[0]), args[1]] : [String(args)];
+  return nodesOf(ast)
+    .flatMap(({ args, op }) => (op === "call" && args[0] === "has" ? args[1].map(namesOf) : []))
+    .flatMap((names) => (names[0] === "value" ? [names.slice(1, -1)] : []));
 }
 
 /** The nodes of a syntax tree, each before its operands. */
@@ -43,19 +58,50 @@ function nodesOf(tree: unknown): readonly ASTNode[] {
   return [tree as ASTNode, ...nodesOf((tree as ASTNode).args)];
 }
 
-/** A stand-in is as long as its original, so the positions of all nodes stay valid. */
-function standIn(source: string, { args, op }: ASTNode): string {
-  const replaced = (after: ASTNode, original: string, by: string): string =>
-    source.slice(0, after.range.end) + source.slice(after.range.end).replace(original, by);
-  if (op === "in" && args[1].op === "list") return replaced(args[0], "in", "<=");
-  if (op === "rcall" && args[0] === "matches") return replaced(args[1], "matches", "re2find");
-  return source;
+/** Both names have the same length, so the positions of all nodes stay valid. */
+function withRe2(source: string, { args, op }: ASTNode): string {
+  if (op !== "rcall" || args[0] !== "matches") return source;
+  const { end } = args[1].range;
+  return source.slice(0, end) + source.slice(end).replace("matches", "re2find");
 }
 
-function mismatch(other: string, conversion: string): () => never {
-  return () => {
-    throw new Error(`it compares text with ${other}; use quotes, or ${conversion}() on the text`);
+/** Two values that differ in their type are not known to be unequal: "42" may stand for 42. */
+function refuseMixedTypes(node: ASTNode & Checked): void {
+  const { handle, op } = node;
+  node.handle = (left, right, ...rest) => {
+    const result = handle(left, right, ...rest);
+    if (result !== (op === "!=")) return result;
+    if (op !== "in") checkTypes(left, right);
+    else
+      for (const item of Array.isArray(right) ? right : entriesOf(right).keys())
+        checkTypes(left, item);
+    return result;
   };
+}
+
+/** Null goes with every type. Lists and maps are compared by their parts. */
+function checkTypes(left: unknown, right: unknown): void {
+  const [one, other] = [kindOf(left), kindOf(right)];
+  if (one === undefined || other === undefined) return;
+  if (one !== other) throw new Error(`it compares ${one} with ${other}`);
+  if (typeof left !== "object") return;
+  const parts = entriesOf(right);
+  for (const [name, part] of entriesOf(left)) checkTypes(part, parts.get(name));
+}
+
+/** Undefined for null, and for the types that no record has. */
+function kindOf(value: unknown): string | undefined {
+  if (typeof value === "string") return "text";
+  if (typeof value === "number" || typeof value === "bigint") return "a number";
+  if (typeof value === "boolean") return "true or false";
+  if (Array.isArray(value)) return "a list";
+  if (typeof value !== "object" || value === null) return undefined;
+  const isPlain = [Object.prototype, null].includes(Object.getPrototypeOf(value));
+  return isPlain || value instanceof Map ? "an object" : undefined;
+}
+
+function entriesOf(parts: unknown): ReadonlyMap<unknown, unknown> {
+  return parts instanceof Map ? parts : new Map(Object.entries(parts as object));
 }
 
 function mentions(text: string, words: string): boolean {

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { compileFilter } from "../../../../../src/api/services/gateway/filters/filter-expression.ts";
 
-const ORDER = '{"id":"42","n":42,"paid":"true","list":[42]}';
-const MIXED = expect.stringContaining("it compares text with");
-const NO_OBJECT = "the filter reads a field, and the value is no JSON object";
+const ORDER = '{"id":"42","n":42,"paid":"true","list":[42],"ids":["42"],"union":{"long":5}}';
+const MIXED = expect.stringContaining("the filter failed: it compares ");
+const NO_OBJECT = "the filter looks for a field in text";
 
 const verdictOf = (filter: string, value = ORDER) =>
   compileFilter(filter)({ partition: 1, offset: 0, timestamp: 0, key: "42", headers: [], value });
@@ -14,6 +14,15 @@ test.each([
   ['value.n == "42"', MIXED],
   ["value.paid == true", MIXED],
   ["(value.id) in [1, 42]", MIXED],
+  ["42 in value.ids", MIXED],
+  ["42 in value", MIXED],
+  ["value.ids == [42]", MIXED],
+  ["value.union == 5", MIXED],
+  ['value.union != {"long": "5"}', MIXED],
+  ["value.ids.exists(id, id == 42)", MIXED],
+  ["has(value.id.total)", NO_OBJECT],
+  ['has(value.union.int) || value.ids == ["1"] || "x" in value || "x" in headers', false],
+  ["type(value.id) == int && value.id == 42", false],
   ['value.id == 42 || value.id == "42"', true],
   ["int(value.id) == 42 && value.n == 42.0", true],
   ["value.id == null", false],

@@ -67,10 +67,8 @@ test.each([
     try {
       const value = exact(text);
       const verdict = evaluate({ value, text });
-      const lacksFields = typeof value === "string" && /value\.[ab]/.test(expression);
-      return (
-        verdict || (lacksFields && "the filter reads a field, and the value is no JSON object")
-      );
+      const lacksFields = typeof value === "string" && expression.includes("has(");
+      return verdict || (lacksFields && "the filter looks for a field in text");
     } catch (thrown) {
       return `the filter failed: ${thrown.summary ?? thrown.message}`;
     }

@@ -121,11 +121,11 @@ it("checks a whole file, repeats a lost request, and names the line for the rest
 it("names the lines in doubt when its broker is gone, and skips none after the topic is emptied", async () => {
   await admin.createTopics([{ name: "emptied", partitions: 1 }]);
   const lines = numberedLines(3000);
-  await openAs("topics/emptied?dialog=import");
   await page.route(/\/import\?.*firstLine=1001/, async (route) => {
     await route.fetch();
     await route.abort();
   });
+  await openAs("topics/emptied?dialog=import");
   await choose(lines);
   await press("Import");
   const progress = "It has written lines 1 to 1,000. It may have written lines 1,001 to 2,000.";

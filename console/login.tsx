@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { RequestError } from "./lib/api.ts";
+import { runningCount } from "./lib/results.ts";
 import { basic, isSignedOn, logIn, session } from "./lib/session.ts";
 import { resumeSignOn, signOn, signOnError } from "./lib/sign-on.ts";
 import { Button, Segments } from "./ui/button.tsx";
@@ -15,8 +16,12 @@ export function Login({ methods }: { methods: readonly string[] }): VNode {
   useEffect(() => {
     document.title = "Log in · Ottla";
     document.querySelector<HTMLElement>(hasSignOn ? "button" : "input")?.focus();
-    if (hasSignOn && isSignedOn()) resumeSignOn();
   }, []);
+  // Leaving the page would lose the result of an action that is still running.
+  const isIdle = runningCount.value === 0;
+  useEffect(() => {
+    if (isIdle && hasSignOn && isSignedOn()) resumeSignOn();
+  }, [isIdle]);
   return (
     <main class="login">
       <Card padded>

@@ -1,4 +1,4 @@
-/** The frame around every page: navigation, connection status and results. */
+/** The frame around every page: navigation and connection status. */
 import type { FunctionComponent, VNode } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { online } from "./lib/api.ts";
@@ -11,7 +11,6 @@ import { theme, toggleTheme } from "./lib/theme.ts";
 import { SECTIONS, type Section } from "./sections.ts";
 import { Button } from "./ui/button.tsx";
 import { Icon, Logo } from "./ui/icon.tsx";
-import { Results } from "./ui/results.tsx";
 import { Failure, Loading, NotFound } from "./ui/states.tsx";
 import { Notice, Outdated } from "./ui/status.tsx";
 
@@ -62,7 +61,6 @@ export function Shell(): VNode {
           </NotFound>
         )}
       </main>
-      <Results />
     </div>
   );
 }

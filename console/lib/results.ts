@@ -13,6 +13,9 @@ const DONE_SHOWN_MS = 5000;
 
 export const shown = signal<readonly Shown[]>([]);
 
+/** The actions whose results are still to come. */
+export const runningCount = signal(0);
+
 export function dismiss(item: Shown): void {
   shown.value = shown.value.filter((each) => each !== item);
 }

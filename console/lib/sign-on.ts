@@ -1,5 +1,6 @@
 /** Single sign-on. The broker runs the flow, and brings the browser back to the same page. */
 import { BASE, navigate, queryString } from "./router.ts";
+import { withStorage } from "./storage.ts";
 
 const LOGGED_OUT = "ottla-logged-out";
 const RESUMED_AT = "ottla-resumed-at";
@@ -36,13 +37,4 @@ export function resumeSignOn(): void {
 
 export function setLoggedOut(isLoggedOut: boolean): void {
   withStorage(() => localStorage.setItem(LOGGED_OUT, isLoggedOut ? "true" : ""));
-}
-
-/** A browser may forbid storage. */
-function withStorage<Result>(use: () => Result): Result | undefined {
-  try {
-    return use();
-  } catch {
-    return undefined;
-  }
 }

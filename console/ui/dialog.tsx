@@ -2,11 +2,11 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { RequestError } from "../lib/api.ts";
+import { loginMethods, type RequestError } from "../lib/api.ts";
 import { confirmed } from "../lib/command-line.ts";
 import { printable } from "../lib/format.ts";
 import { refreshAll } from "../lib/resource.ts";
-import { isUnfinished, type Result, refused, show } from "../lib/results.ts";
+import { isUnfinished, type Result, refused, runningCount, show } from "../lib/results.ts";
 import { address, setParams } from "../lib/router.ts";
 import { Button } from "./button.tsx";
 import { Command } from "./code.tsx";
@@ -80,6 +80,14 @@ export function ActionDialog(
     answer.current?.focus();
     answer.current?.scrollIntoView({ block: "center" });
   }, [unfinished]);
+  // The login form replaces the dialog, perhaps before the user has read its answer.
+  const unread = useRef<Result>(undefined);
+  useLayoutEffect(
+    () => () => {
+      if (loginMethods.value !== undefined && unread.current) show(unread.current);
+    },
+    [],
+  );
   async function attempt(): Promise<Result> {
     try {
       const result = await props.run(asked?.isAccepted === true);
@@ -95,9 +103,14 @@ export function ActionDialog(
     const opened = address.value.href;
     setBusy(true);
     setUnfinished(undefined);
+    unread.current = undefined;
+    runningCount.value++;
     const result = await attempt();
-    if (isUnfinished(result.outcome) && form.current !== null) setUnfinished(result);
-    else show(result);
+    if (isUnfinished(result.outcome) && form.current !== null) {
+      unread.current = result;
+      setUnfinished(result);
+    } else show(result);
+    runningCount.value--;
     if (!isUnfinished(result.outcome) && address.value.href === opened) {
       (props.onDone ?? closeDialog)();
     }

@@ -416,3 +416,76 @@ it("asks before it sends a record again whose answer was lost", async () => {
   await press("Send");
   await shows("Wrote offset 1 ");
 });
+
+it.each(["Now", "After a delay"])("writes once if the browser repeats Send: %s", async (when) => {
+  const topic = when.replaceAll(" ", "-");
+  await admin.createTopics([{ name: topic, partitions: 3 }]);
+  await page.route(/records\?careful/, async (route) => {
+    await route.fetch();
+    await expect.poll(() => stored(topic), { timeout: 30_000 }).toHaveLength(1);
+    await route.fulfill({ response: await route.fetch() });
+  });
+  await openAs(`topics/${topic}?dialog=produce`);
+  await field("Value").fill("pay");
+  await field("Deliver").selectOption(when);
+  if (when !== "Now") await field("Delay").fill("0");
+  await press(when === "Now" ? "Send" : "Schedule");
+  await shows(when === "Now" ? "Wrote offset 0" : "Scheduled a record");
+  // A record is pending until it has been delivered.
+  await expect.poll(async () => (await admin.listSchedules({ topic })).schedules).toEqual([]);
+  expect(await stored(topic)).toHaveLength(1);
+});
+
+it("keeps the spelling of an edited JSON Schema value, and asks if an edit changes more", async () => {
+  await admin.createTopics([{ name: "spelled", partitions: 1 }]);
+  const json = await registry.register("spelled-value", { schemaType: "JSON", schema: "{}" });
+  const schema = 'syntax = "proto3"; message Pair { int32 a = 1; int32 b = 2; }';
+  const pair = await registry.register("pair", { schemaType: "PROTOBUF", schema });
+  const spelled = (note: string) =>
+    frame(json, Buffer.from(`{"2": "${note}",\r\n "1": 1.10, "u": "\\u00fc"}`));
+  for (const value of [spelled("old"), frame(pair, Buffer.of(0, 16, 2, 8, 1))]) {
+    await producer.send({ topic: "spelled", value });
+  }
+  await openAs("topics/spelled?record=0-0&dialog=resend");
+  await field("Value subject").selectOption("spelled-value");
+  await field("Value").fill((await field("Value").inputValue()).replace("old", "new"));
+  await press("Send");
+  await shows("Wrote offset 2");
+  expect((await stored("spelled"))[2].value).toBe(spelled("new").toString());
+
+  await open("topics/spelled?record=0-1&dialog=resend");
+  await field("Value subject").selectOption("pair");
+  await press("Send");
+  await warns("Encoding the value also changes bytes that you did not edit");
+  await picture("edit-inexact");
+  await field("Make this change anyway").check();
+  await press("Send");
+  await warns("not encoded with the subject spelled-value");
+  expect(await stored("spelled")).toHaveLength(3);
+  await field("Make this change anyway").check();
+  await press("Send");
+  await shows("Wrote offset 3");
+});
+
+it("still names the written lines after a login that ended during the import", async () => {
+  await admin.createTopics([{ name: "expired", partitions: 1 }]);
+  await page.route(/\/import\?.*firstLine=1&/, async (route) => {
+    const response = await route.fetch();
+    await page.evaluate('fetch("/api/v1/session", { method: "DELETE" }).then(() => null)');
+    await route.fulfill({ response });
+  });
+  await openAs("topics/expired?dialog=import");
+  await choose(numberedLines(3000));
+  await press("Import");
+  const report = "It has written lines 1 to 1,000. For the rest, import the file with 1001";
+  await shows("Your session has ended.");
+  await warns(report);
+  await picture("import-login");
+  await page.getByLabel("User name").fill("admin");
+  await page.getByLabel("Password").fill(cluster.security.password);
+  await press("Log in");
+  await field("First line").waitFor();
+  await warns(report);
+  await picture("import-logged-in");
+  expect(await stored("expired")).toHaveLength(1000);
+});

@@ -352,3 +352,66 @@ test("after an outage, a part is repeated exactly, and a silent registry is no m
   await expect.poll(async () => (await write()).status, { timeout: 60_000 }).toBe(200);
   await expect.poll(() => stored("outage"), { timeout: 60_000 }).toEqual(records);
 }, 180_000);
+
+test("a record with a cursor is written once, through any broker, and reports its place", async () => {
+  await admin.createTopics([{ name: "lone", partitions: 3 }]);
+  const { cursor } = (await post("lone/import/check", [])).json;
+  const path = `lone/records?cursor=${cursor}`;
+  const places = [];
+  for (const id of [1, 2, 3]) places.push((await post(path, [{ value: "pay" }], id)).json.results);
+  const { records } = (await api("GET /topics/lone/records")).json;
+  expect(records).toHaveLength(1);
+  expect(places).toMatchObject(Array(3).fill([{ partition: records[0].partition, offset: 0 }]));
+  for (const answer of [
+    await post(path, numbered(0, 2)),
+    await post(`${path}&delayMs=1`, [{ value: "later" }]),
+  ]) {
+    expect(answer.json.error).toMatchObject({ code: "INVALID_REQUEST", field: "cursor" });
+  }
+});
+
+const PAIR = 'syntax = "proto3"; message A {} message B { int32 a = 1; int32 b = 2; }';
+const hex = (text: string) => Buffer.from(text.replaceAll(" ", ""), "hex");
+const DOUBLES = '{"type":"array","items":["null","double"]}';
+test.each([
+  [
+    "AVRO",
+    DOUBLES,
+    hex("04 02 0000000000000080 00 00"),
+    "[-0]",
+    hex("02 02 0000000000000080 00"),
+    true,
+  ],
+  // Two blocks of one item each.
+  ["AVRO", DOUBLES, hex("02 00 02 00 00"), "[null]", hex("02 00 00"), false],
+  ["PROTOBUF", PAIR, hex("0202 0801 1002"), '{"a":1,"b":3}', hex("0202 0801 1003"), true],
+  ["PROTOBUF", PAIR, hex("0202 1002 0801"), '{"a":1,"b":3}', hex("0202 0801 1003"), false],
+  [
+    "JSON",
+    '{"type":"object"}',
+    Buffer.from('{"2": 1}'),
+    '{"2": "\\u00fc", "1": 1.10}',
+    undefined,
+    true,
+  ],
+])(
+  "an edit of %s %#, with its id in the bytes or in a header, says whether it is exact",
+  async (...row) => {
+    const [schemaType, schema, payload, json, edited = Buffer.from(json), isExact] = row;
+    const subject = `edit-${schemaType}`;
+    await registry("POST", `/subjects/${subject}/versions`, { schemaType, schema });
+    const { guid, id } = (await registry("GET", `/subjects/${subject}/versions/1`)).json;
+    const base64 = (bytes: Uint8Array) => Buffer.from(bytes).toString("base64");
+    const edit = async (fields: object) =>
+      (await api(`POST /subjects/${subject}/edit`, { version: 1, json, ...fields })).json;
+    const original = base64(frame(id, payload));
+    expect(await edit({ original })).toEqual({ bytes: base64(frame(id, edited)), isExact });
+    const { data, header } = frameInHeader(guid, payload, schemaType);
+    expect(await edit({ original: base64(data), header: base64(header) })).toEqual({
+      bytes: base64(frameInHeader(guid, edited, schemaType).data),
+      isExact,
+    });
+    expect((await edit({ original, json: "true" })).error.field).toBe("json");
+    expect((await edit({ original: "e30=" })).error.field).toBe("original");
+  },
+);

@@ -140,6 +140,7 @@ export const HTTP_BODIES: Readonly<Record<string, unknown>> = {
   "POST /api/v1/topics/{topic}/records": { value: "v" },
   "POST /api/v1/topics/{topic}/import/check": { value: "v" },
   "POST /api/v1/topics/{topic}/import": { value: "v" },
+  "POST /api/v1/subjects/{subject}/edit": { version: 1, original: "AAAAAAEC", json: "1" },
   "POST /api/v1/topics/{topic}/trace": { key: "k", value: "v" },
   "POST /api/v1/groups/{group}/reset-offsets": { to: { type: "earliest" }, execute: true },
   "POST /api/v1/queues/{group}/pause": {},

@@ -1,13 +1,13 @@
 /** Writes or schedules one record: a new one, or a copy of `original` that may be edited first. */
 import type { ComponentChildren, VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { confirmationRequired, path, type RequestError, send } from "../../lib/api.ts";
+import { confirmationRequired, type RequestError } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { type Options, piped } from "../../lib/command-line.ts";
-import type { ProduceResponse, RecordSchema, TopicRecord } from "../../lib/contract.ts";
+import type { RecordSchema, TopicRecord } from "../../lib/contract.ts";
 import { isJson } from "../../lib/json-text.ts";
 import { done, nothingToDo, type Result, refused } from "../../lib/results.ts";
-import { queryString, setParams } from "../../lib/router.ts";
+import { setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Select, TextField } from "../../ui/fields.tsx";
@@ -16,9 +16,11 @@ import { REGISTRY_OPTION } from "../schemas/command.ts";
 import { useSubjects } from "../schemas/subject-names.ts";
 import { loadTemplate } from "../schemas/template/load.ts";
 import { dumpContent } from "./dump.ts";
+import { editableJson, encodeEdit, type Part, partOf } from "./edit.ts";
 import { base64Of, type Content, type Payload, recordKey, recordValue } from "./payload.ts";
 import { ExactField, type Header, HeaderFields } from "./record-fields.tsx";
 import { initialTiming, TimingFields, timingOptions } from "./timing.tsx";
+import { prepareWrite } from "./write-once.ts";
 
 type Form = "text" | "base64" | "null";
 
@@ -57,7 +59,7 @@ export function Produce(props: {
   const { value: subjects = [], error: registryError } = useSubjects(schemaTopic);
   const [chosen, setChosen] = useState<{ key?: string; value?: string }>({});
   // A copy keeps its bytes unless a subject is chosen.
-  const subjectOf = (part: "key" | "value"): string => {
+  const subjectOf = (part: Part): string => {
     const named = `${schemaTopic}-${part}`;
     return chosen[part] ?? (original === undefined && subjects.includes(named) ? named : "");
   };
@@ -73,15 +75,16 @@ export function Produce(props: {
     );
   const keySchema = keySubject === "" ? undefined : own.key;
   const valueSchema = valueSubject === "" ? undefined : own.value;
-  function choose(part: "key" | "value", subject: string): void {
+  function choose(part: Part, subject: string): void {
     setChosen({ ...chosen, [part]: subject });
-    const stored = original && (part === "key" ? recordKey : recordValue)(original);
-    if (stored?.decoded === undefined || (subject === "") === (subjectOf(part) === "")) return;
-    (part === "key" ? setKey : setValue)(subject === "" ? (stored.data ?? "") : stored.decoded);
+    const stored = original && partOf(original, part);
+    const json = stored && editableJson(stored);
+    if (json === undefined || (subject === "") === (subjectOf(part) === "")) return;
+    (part === "key" ? setKey : setValue)(subject === "" ? (stored?.data ?? "") : json);
     if (part === "value") setForm(subject === "" ? "base64" : "text");
   }
   const [templateError, setTemplateError] = useState<string>();
-  function insert(part: "key" | "value"): void {
+  function insert(part: Part): void {
     setTemplateError(undefined);
     loadTemplate(subjectOf(part)).then(
       (template) => {
@@ -105,15 +108,16 @@ export function Produce(props: {
   };
 
   // The original's producer may have hashed its key differently, and a copy must follow it.
-  const hasSameKey = keepsKey || (original !== undefined && key === recordKey(original).decoded);
+  const hasSameKey =
+    keepsKey || (original !== undefined && key === editableJson(recordKey(original)));
   const home = hasSameKey && target === props.topic ? original?.partition : undefined;
   const chosenPartition = partition === "" ? home : Number(partition);
 
   const isLater = timing.kind !== "now";
   const when = timingOptions(timing);
 
-  const asked = useRef<string>(undefined);
-  // An Idempotency-Key would add a header to the record, and deliver it later at an unknown offset.
+  // A confirmation covers only the request and the doubts that were asked about.
+  const asked = useRef({ request: "", kinds: [] as ("edit" | "write")[] });
   const unanswered = useRef<RequestError>(undefined);
   async function run(confirm: boolean): Promise<Result> {
     if (unanswered.current !== undefined && !confirm) throw unanswered.current;
@@ -124,21 +128,34 @@ export function Produce(props: {
       return refused(`The header's name is "${joined.key}". Put its value into the value field.`);
     }
     const record = { ...content, partition: chosenPartition };
-    const route = path`/topics/${target}/records`;
+    // An edit is encoded beforehand, and the write encodes only with a subject's latest schema.
     const query = {
-      keySubject: keySubject || null,
-      keyVersion: keySchema?.version,
-      keyMessage: keySchema?.message,
-      valueSubject: valueSubject || null,
-      valueVersion: valueSchema?.version,
-      valueMessage: valueSchema?.message,
-      ...when.query,
+      keySubject: (!keySchema && keySubject) || null,
+      valueSubject: (!valueSchema && valueSubject) || null,
     };
-    // A confirmation covers only the request that the broker has asked about.
-    const question = JSON.stringify([route, query, record]);
-    const careful = !(confirm && asked.current === question);
+    const request = JSON.stringify([target, keySubject, valueSubject, timing, record]);
+    if (asked.current.request !== request || !confirm) asked.current = { request, kinds: [] };
+    const { kinds } = asked.current;
+    const inexact: Part[] = [];
+    for (const [part, schema] of [
+      ["key", keySchema],
+      ["value", valueSchema],
+    ] as const) {
+      const json = record[part] as string | null;
+      if (original === undefined || schema === undefined || json === null) continue;
+      const { bytes, isExact } = await encodeEdit(original, part, json);
+      Object.assign(record, { [part]: bytes, [`${part}Encoding`]: "base64" });
+      if (!isExact) inexact.push(part);
+    }
+    if (inexact.length > 0 && !kinds.includes("edit")) {
+      kinds.push("edit");
+      throw confirmationRequired(
+        `Encoding the ${inexact.join(" and the ")} also changes bytes that you did not edit, such as the order of fields. To keep them, choose no subject and edit the Base64.`,
+      );
+    }
+    const write = await prepareWrite(target, timing);
     const failed = (error: RequestError): never => {
-      if (error.code === "CONFIRMATION_REQUIRED") asked.current = question;
+      if (error.code === "CONFIRMATION_REQUIRED") kinds.push("write");
       // Only a status of 400 to 499 promises that nothing was written.
       if (error.status >= 400 && error.status < 500) throw error;
       const reason =
@@ -150,13 +167,10 @@ export function Produce(props: {
     };
     const {
       results: [result],
-    } = await send<ProduceResponse>(
-      "POST",
-      route + queryString({ ...query, careful }),
-      record,
-    ).catch(failed);
+    } = await write(record, { careful: !kinds.includes("write"), ...query }).catch(failed);
     if (result === undefined || "error" in result) throw new Error(result?.error.message);
-    if (result.duplicate === true) {
+    // With a new id or a new time, only this click can have scheduled the earlier record.
+    if (result.duplicate === true && timing.kind === "at" && timing.id !== "") {
       return nothingToDo(
         `Nothing was scheduled: ${timing.id} was delivered to ${target} for this time before. Choose another id or time.`,
       );
@@ -188,8 +202,8 @@ export function Produce(props: {
     <ActionDialog
       title={original ? "Send again" : scheduled ? "Schedule a record" : "Produce a record"}
       action={isLater ? "Schedule" : "Send"}
-      // The command cannot choose a key's version.
-      command={keySchema ? undefined : command}
+      // The command cannot choose a key's version, and respells the text of JSON Schema.
+      command={keySchema || valueSchema?.type === "JSON" ? undefined : command}
       run={run}
       onDone={onDone}
     >

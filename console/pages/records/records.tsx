@@ -175,7 +175,9 @@ function NoRecords(props: Omit<ViewProps, "reload"> & { list: RecordList }): VNo
       tone="neutral"
       title="No record matches"
       actions={<Button label="Show all" href={all} />}
-    />
+    >
+      Records that retention or compaction has removed cannot be found.
+    </Empty>
   );
 }
 

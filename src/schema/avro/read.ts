@@ -86,6 +86,7 @@ export class AvroReaders {
         return (tap) => {
           const number = read(tap);
           if (!Number.isFinite(number)) return String(number);
+          if (Object.is(number, -0)) return new LosslessNumber("-0");
           return reader.kind === "float" ? shortestFloat(number) : number;
         };
       }

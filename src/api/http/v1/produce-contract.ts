@@ -58,6 +58,10 @@ export const ProduceQuery = z.strictObject({
   careful: flag
     .default(false)
     .describe("Refuse a missing topic, a past deliverAt, or a record without its topic's schema"),
+  cursor: z
+    .string()
+    .optional()
+    .describe("Of an import's check. A repeat of this request, with one record, writes nothing"),
   keySubject: subject,
   keyVersion: version,
   keyMessage: messageName,

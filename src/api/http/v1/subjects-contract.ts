@@ -56,3 +56,18 @@ export const RecordSchema = z.object({
   error: z.string().nullable().describe("Why the bytes could not be decoded"),
 });
 export type RecordSchema = z.infer<typeof RecordSchema>;
+
+/** `POST /api/v1/subjects/{subject}/edit` */
+export const Edit = z.strictObject({
+  version: int.min(1).describe("Of the original's schema"),
+  original: z.base64().describe("The stored key or value"),
+  header: z.base64().optional().describe("Its schema id header, if it has one"),
+  json: z.string().describe("The edited JSON text"),
+});
+export type Edit = z.infer<typeof Edit>;
+
+export const Edited = z.object({
+  bytes: z.base64().describe("To write in place of the original, with the same headers"),
+  isExact: z.boolean().describe("False if bytes that were not edited have changed too"),
+});
+export type Edited = z.infer<typeof Edited>;

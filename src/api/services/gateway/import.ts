@@ -4,6 +4,7 @@
  */
 import type { ProduceResponse } from "../../../client/cluster/messages.ts";
 import { errorFrom, throwIf } from "../../../client/errors.ts";
+import type { RecordMetadata } from "../../../client/index.ts";
 import { utf8 } from "../../../core/base/bytes.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
 import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
@@ -15,7 +16,7 @@ import type { Gateway } from "./gateway.ts";
 import { badCursor, type ImportCursor, LAST_EPOCH } from "./import-cursor.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
-import type { PlainRecord } from "./produce.ts";
+import type { PlainRecord, ProduceRequest } from "./produce.ts";
 import { naming, sizeAlone } from "./record-refusal.ts";
 
 export interface ImportTarget {
@@ -29,6 +30,9 @@ type Imported = PlainRecord & { readonly place: string };
 
 /** The batches that a partition has not acknowledged yet, in order. */
 type Unsent = Map<number, Uint8Array[]>;
+
+type Acknowledgement = ProduceResponse["partitions"][number];
+type Answer = Acknowledgement | OttlaError;
 
 const BATCH_BYTES = 512 * 1024;
 const ATTEMPT_MS = 8_000;
@@ -101,16 +105,37 @@ export async function nextCursor(
   return { producerId, epoch: 0, ...layout };
 }
 
+/** An import of one record, which also tells the record's place. */
+export async function writeRecordOnce(
+  gateway: Gateway,
+  { caller, records, schedule, topic }: ProduceRequest,
+  cursor: ImportCursor,
+): Promise<RecordMetadata> {
+  if (records[0] === undefined || records.length > 1 || schedule !== undefined) {
+    const message =
+      "cursor is for one record that is not scheduled; import several records instead";
+    throw new OttlaError("INVALID_REQUEST", message, { field: "cursor" });
+  }
+  const { timestamp = gateway.ports.clock.wallMs() } = records[0];
+  const target = { gateway, caller, topic };
+  const imported = [{ ...records[0], timestamp, place: "the record" }];
+  await checkImport(target, imported);
+  const [ack] = await writeImport(target, imported, cursor);
+  const { baseOffset: offset, logAppendTimeMs, partition } = ack as Acknowledgement;
+  return { topic, partition, offset, timestamp: logAppendTimeMs < 0 ? timestamp : logAppendTimeMs };
+}
+
 /** Rejects with DELIVERY_TIMED_OUT if some records may have been written, and otherwise wrote none. */
 export async function writeImport(
   target: ImportTarget,
   records: readonly Imported[],
   cursor: ImportCursor,
-): Promise<void> {
+): Promise<readonly Acknowledgement[]> {
   const { caller, gateway, topic } = target;
   const { clock, timers } = gateway.ports;
   const deadlineMs = clock.monotonicMs() + GATEWAY_LIMITS.deliveryMs;
   const unsent = await batchesOf(gateway, records, cursor);
+  const acknowledged: Acknowledgement[] = [];
   let mayHaveWritten = false;
   try {
     while (unsent.size > 0) {
@@ -123,14 +148,19 @@ export async function writeImport(
         [...byLeader].map(([leader, led]) => sendFirstBatches(target, leader, led, unsent)),
       );
       const results = answers.flat();
-      mayHaveWritten ||= results.some((error) => error?.retriable !== false);
-      const errors = results.filter((error) => error !== undefined);
+      const errors: OttlaError[] = [];
+      for (const result of results) {
+        if (result instanceof OttlaError) errors.push(result);
+        else acknowledged.push(result);
+      }
+      mayHaveWritten ||= acknowledged.length > 0 || errors.some(({ retriable }) => retriable);
       const failure = errors.find(({ retriable }) => !retriable) ?? errors[0];
       if (failure === undefined) continue;
       if (failure.code === "INVALID_PRODUCER_EPOCH") throw badCursor("is of an earlier request");
       if (!failure.retriable || clock.monotonicMs() >= deadlineMs) throw failure;
       await timers.sleep(RETRY_MS);
     }
+    return acknowledged;
   } catch (thrown) {
     if (!mayHaveWritten) throw thrown;
     const message = `topic ${topic} did not acknowledge all records: ${(thrown as Error).message}`;
@@ -177,15 +207,15 @@ async function batchesOf(
   return unsent;
 }
 
-/** Removes the acknowledged batches from `unsent`. Resolves with each batch's error, or undefined. */
+/** Removes the acknowledged batches from `unsent`. Resolves with each batch's answer. */
 function sendFirstBatches(
   { caller, gateway, topic }: ImportTarget,
   leader: BrokerId,
   partitions: readonly number[],
   unsent: Unsent,
-): Promise<readonly (OttlaError | undefined)[]> {
-  const { promise, resolve } = Promise.withResolvers<readonly (OttlaError | undefined)[]>();
-  const results: (OttlaError | undefined)[] = [];
+): Promise<readonly Answer[]> {
+  const { promise, resolve } = Promise.withResolvers<readonly Answer[]>();
+  const results: Answer[] = [];
   if (leader < 0) {
     const message = `partition ${partitions[0]} has no leader`;
     return Promise.resolve([new OttlaError("LEADER_NOT_AVAILABLE", message)]);
@@ -196,8 +226,9 @@ function sendFirstBatches(
     resolve(error === undefined ? results : [...results, error]);
   };
   const onMessage = (response: ProduceResponse): void => {
-    for (const { error, partition } of response.partitions) {
-      results.push(error === null ? undefined : errorFrom(error, `partition ${partition}: `));
+    for (const answer of response.partitions) {
+      const { error, partition } = answer;
+      results.push(error === null ? answer : errorFrom(error, `partition ${partition}: `));
       if (error === null) unsent.get(partition)?.shift();
       if (unsent.get(partition)?.length === 0) unsent.delete(partition);
     }

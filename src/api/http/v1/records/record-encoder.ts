@@ -1,7 +1,6 @@
 /** Encodes the JSON keys or values of a produce request with the schema of a subject. */
 import type { z } from "zod";
 import { OttlaError } from "../../../../core/model/errors.ts";
-import { SchemaError } from "../../../../core/model/schema-types.ts";
 import { frame, SCHEMA_ID_HEADERS } from "../../../../schema/framing.ts";
 import { HttpError, invalid } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
@@ -60,9 +59,7 @@ export async function encodeRecords(
       }
     }
   } catch (thrown) {
-    if (!(thrown instanceof SchemaError)) throw asApiError(thrown, field);
-    const code = thrown.kind === "BUSY" ? "THROTTLING_QUOTA_EXCEEDED" : "INVALID_REQUEST";
-    throw new OttlaError(code, thrown.message, { field });
+    throw asApiError(thrown, field);
   }
   return records.map((record) => {
     const bytes = encoded.get(record);

@@ -8,6 +8,8 @@ import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
 import { cannotDecode } from "../../../services/gateway/filters/framed-part.ts";
 import { searchKey } from "../../../services/gateway/filters/search.ts";
 import type { Gateway } from "../../../services/gateway/gateway.ts";
+import { writeRecordOnce } from "../../../services/gateway/import.ts";
+import { decodeImportCursor } from "../../../services/gateway/import-cursor.ts";
 import { produceRecords } from "../../../services/gateway/produce.ts";
 import { decodeCursor, encodeCursor } from "../../../services/gateway/read/cursor.ts";
 import { readPage } from "../../../services/gateway/read/read.ts";
@@ -23,6 +25,7 @@ import { NewRecord, ProduceQuery, ProduceResponse } from "../produce-contract.ts
 import { refuseLikelyMistakes } from "../records/careful-write.ts";
 import { IDEMPOTENCY_KEY, withIdempotencyKey } from "../records/idempotency-key.ts";
 import { RecordDecoder } from "../records/record-decoder.ts";
+import { encodeEdit } from "../records/record-edit.ts";
 import { encodeRecords } from "../records/record-encoder.ts";
 import {
   collectRecords,
@@ -35,6 +38,7 @@ import {
 import { recordsJson } from "../records/record-output.ts";
 import { RecordPage, RecordsQuery, TailEvent } from "../records-contract.ts";
 import { type Call, type Route, route, SENT } from "../route.ts";
+import { Edit, Edited } from "../subjects-contract.ts";
 import { openRegistry } from "./subjects.ts";
 
 type Query = z.output<typeof RecordsQuery>;
@@ -67,7 +71,10 @@ export const RECORD_ROUTES: readonly Route[] = [
       const schedule = scheduleOf(query, records.length);
       const request = { caller: exchange.caller, topic, records, schedule, acks: ACKS[query.acks] };
       if (query.careful) await refuseLikelyMistakes(exchange, gateway, request);
-      const sent = await produceRecords(gateway, request);
+      const sent =
+        query.cursor === undefined
+          ? await produceRecords(gateway, request)
+          : [await writeRecordOnce(gateway, request, decodeImportCursor(query.cursor))];
       const errors = sent.filter((each) => each instanceof OttlaError);
       if (errors.length > 0 && errors.length === sent.length) throw errorOfAll(errors);
       const results = sent.map((each) => {
@@ -86,6 +93,16 @@ export const RECORD_ROUTES: readonly Route[] = [
       await exchange.sendJson(errors.length === 0 ? 200 : 207, JSON.stringify(response));
       return SENT;
     },
+  }),
+  route({
+    method: "POST",
+    path: "/subjects/{subject}/edit",
+    api: "registry",
+    name: "encodeEdit",
+    summary: "Encode the edited JSON of a stored key or value. Nothing is written",
+    body: Edit,
+    response: Edited,
+    handle: ({ body, exchange, params: { subject } }) => encodeEdit(exchange, subject, body),
   }),
   route({
     method: "GET",

@@ -1,4 +1,6 @@
 /** Summaries of the schema registry's subjects. Schemas and changes use the registry's own API. */
+import { OttlaError } from "../../../../core/model/errors.ts";
+import { SchemaError } from "../../../../core/model/schema-types.ts";
 import { RegistryError } from "../../../../core/registry/errors.ts";
 import {
   effectiveConfig,
@@ -78,8 +80,12 @@ export async function openRegistry({ caller, context }: Exchange, subject?: stri
   return { session, worker: registry.worker };
 }
 
-/** Gives the registry's "not found" errors the status 404. */
+/** Gives a schema's errors a code, and the registry's "not found" errors the status 404. */
 export function asApiError(thrown: unknown, field: string): unknown {
+  if (thrown instanceof SchemaError) {
+    const code = thrown.kind === "BUSY" ? "THROTTLING_QUOTA_EXCEEDED" : "INVALID_REQUEST";
+    return new OttlaError(code, thrown.message, { field });
+  }
   const isMissing =
     thrown instanceof RegistryError && Math.floor(thrown.registryCode / 100) === 404;
   return isMissing ? new HttpError(404, "INVALID_REQUEST", thrown.message, field) : thrown;

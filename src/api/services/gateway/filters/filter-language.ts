@@ -37,6 +37,7 @@ export function parseFilter(expression: string): ParseResult {
   );
   filter.check();
   for (const node of nodesOf(filter.ast)) {
+    checkPattern(node);
     if (["==", "!=", "in"].includes(node.op)) refuseMixedTypes(node as ASTNode & Checked);
   }
   return filter;
@@ -65,6 +66,12 @@ function withRe2(source: string, { args, op }: ASTNode): string {
   return source.slice(0, end) + source.slice(end).replace("matches", "re2find");
 }
 
+/** Throws if a pattern is written out and invalid, because the filter would fail on every record. */
+function checkPattern({ args, op }: ASTNode): void {
+  const pattern = op === "rcall" && args[0] === "re2find" ? args[2][0] : undefined;
+  if (pattern?.op === "value") re2Find("", String(pattern.args));
+}
+
 /** Two values that differ in their type are not known to be unequal: "42" may stand for 42. */
 function refuseMixedTypes(node: ASTNode & Checked): void {
   const { handle, op } = node;
@@ -83,7 +90,11 @@ function refuseMixedTypes(node: ASTNode & Checked): void {
 function checkTypes(left: unknown, right: unknown): void {
   const [one, other] = [kindOf(left), kindOf(right)];
   if (one === undefined || other === undefined) return;
-  if (one !== other) throw new Error(`it compares ${one} with ${other}`);
+  if (one !== other) {
+    throw new Error(
+      `it compares ${one} with ${other}; convert one side, as with int() or string()`,
+    );
+  }
   if (typeof left !== "object") return;
   const parts = entriesOf(right);
   for (const [name, part] of entriesOf(left)) checkTypes(part, parts.get(name));

@@ -31,9 +31,13 @@ test.each([
   ["key in []", false],
   ['key.matches("^[[:digit:]]+$") && text.matches(r"\\p{L}")', true],
   ['key.matches("3")', false],
-  ['key.matches("(")', expect.stringContaining("missing closing )")],
+  ['key.matches(key + "(")', expect.stringContaining("missing closing )")],
 ])("%s gives %s", (filter, verdict) => {
   expect(verdictOf(filter)).toEqual(verdict);
+});
+
+test("an invalid pattern is refused before any record is read", () => {
+  expect(() => compileFilter('key == "" || text.matches("(")')).toThrow("missing closing )");
 });
 
 test.each(['{"total":200,"tax":NaN}', '\ufeff{"total":200}', "plain"])(

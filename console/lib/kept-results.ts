@@ -1,0 +1,25 @@
+/** A login loads the document again. The results that were on screen return if the user is the same. */
+import { effect } from "@preact/signals";
+import { loginMethods } from "./api.ts";
+import { type Shown, shown } from "./results.ts";
+import { session } from "./session.ts";
+import { withStorage } from "./storage.ts";
+
+const keyOf = (principal: string): string => `ottla-results ${principal}`;
+
+export function keepResultsAcrossLogins(): void {
+  effect(() => {
+    if (session.value === undefined) return;
+    const key = keyOf(session.value.principal);
+    if (loginMethods.value !== undefined) {
+      const text = JSON.stringify(shown.value);
+      withStorage(() => sessionStorage.setItem(key, text));
+      return;
+    }
+    withStorage(() => {
+      const kept = JSON.parse(sessionStorage.getItem(key) ?? "[]") as readonly Shown[];
+      sessionStorage.removeItem(key);
+      if (kept.length > 0) shown.value = [...kept, ...shown.peek()];
+    });
+  });
+}

@@ -1,7 +1,8 @@
 /** A login loads the document again. The results that were on screen return if the user is the same. */
-import { effect } from "@preact/signals";
+import { effect, untracked } from "@preact/signals";
 import { loginMethods } from "./api.ts";
 import { type Shown, shown } from "./results.ts";
+import { setParams } from "./router.ts";
 import { session } from "./session.ts";
 import { withStorage } from "./storage.ts";
 
@@ -19,7 +20,10 @@ export function keepResultsAcrossLogins(): void {
     withStorage(() => {
       const kept = JSON.parse(sessionStorage.getItem(key) ?? "[]") as readonly Shown[];
       sessionStorage.removeItem(key);
-      if (kept.length > 0) shown.value = [...kept, ...shown.peek()];
+      if (kept.length === 0) return;
+      shown.value = [...kept, ...shown.peek()];
+      // An empty dialog would cover them, and invite the user to repeat the action.
+      untracked(() => setParams({ dialog: null }));
     });
   });
 }

@@ -484,8 +484,9 @@ it("still names the written lines after a login that ended during the import", a
   await page.getByLabel("User name").fill("admin");
   await page.getByLabel("Password").fill(cluster.security.password);
   await press("Log in");
-  await field("First line").waitFor();
+  await page.getByRole("button", { name: "Log out" }).waitFor();
   await warns(report);
+  await dialog().waitFor({ state: "detached" });
   await picture("import-logged-in");
   expect(await stored("expired")).toHaveLength(1000);
 });

@@ -117,5 +117,6 @@ const sentence = (text: string): string =>
 
 function reasonOf(error: unknown): string {
   const { message, status } = error as RequestError;
+  if (status === 401) return "Your session has ended.";
   return status ? sentence(message) : "The broker did not answer.";
 }

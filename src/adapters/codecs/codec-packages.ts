@@ -8,6 +8,7 @@ import { createPortableCrc32c } from "./portable-crc32c.ts";
 import { compressLz4, decompressLz4 } from "./portable-lz4.ts";
 import { compressSnappy, decompressSnappy } from "./portable-snappy.ts";
 import { canRunNativeCrc } from "./processor-support.ts";
+import { ifSmall } from "./small-work.ts";
 
 interface NativePackages {
   "@node-rs/crc32": typeof import("@node-rs/crc32");
@@ -15,10 +16,11 @@ interface NativePackages {
   "lz4-napi": typeof import("lz4-napi");
 }
 
-type Codec = Record<
-  "compress" | "decompress",
-  (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
->;
+interface Codec {
+  compress(bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  /** `sizeBytes` is the most that the input can hold, by its framing. */
+  decompress(bytes: Uint8Array, sizeBytes: number): Uint8Array | Promise<Uint8Array>;
+}
 
 /** A native call has a fixed cost, because it pins its input and releases it in a later callback. */
 const NATIVE_LEAST_BYTES = 512;
@@ -30,16 +32,36 @@ let nativeCrc32c: Crc32c | undefined;
 
 /** For raw blocks. */
 export const snappy: Codec = {
-  compress: (bytes) => native("snappy")?.compress(bytes) ?? compressSnappy(bytes),
-  decompress: (bytes) =>
-    (native("snappy")?.uncompress(bytes, { asBuffer: true }) as Promise<Uint8Array> | undefined) ??
-    decompressSnappy(bytes),
+  compress(bytes) {
+    const codec = native("snappy");
+    if (codec === undefined) return compressSnappy(bytes);
+    return (
+      ifSmall("compress", bytes.length, () => codec.compressSync(bytes)) ?? codec.compress(bytes)
+    );
+  },
+  decompress(bytes, sizeBytes) {
+    const codec = native("snappy");
+    if (codec === undefined) return decompressSnappy(bytes);
+    const options = { asBuffer: true };
+    return (ifSmall("decompress", sizeBytes, () => codec.uncompressSync(bytes, options)) ??
+      codec.uncompress(bytes, options)) as Uint8Array | Promise<Uint8Array>;
+  },
 };
 
 /** For frames. */
 export const lz4: Codec = {
-  compress: (bytes) => native("lz4-napi")?.compressFrame(bytes) ?? compressLz4(bytes),
-  decompress: (bytes) => native("lz4-napi")?.decompressFrame(bytes) ?? decompressLz4(bytes),
+  compress(bytes) {
+    const codec = native("lz4-napi");
+    if (codec === undefined) return compressLz4(bytes);
+    const work = (): Uint8Array => codec.compressFrameSync(asBuffer(bytes));
+    return ifSmall("compress", bytes.length, work) ?? codec.compressFrame(bytes);
+  },
+  decompress(bytes, sizeBytes) {
+    const codec = native("lz4-napi");
+    if (codec === undefined) return decompressLz4(bytes);
+    const work = (): Uint8Array => codec.decompressFrameSync(asBuffer(bytes));
+    return ifSmall("decompress", sizeBytes, work) ?? codec.decompressFrame(bytes);
+  },
 };
 
 export const crc32c: Crc32c = (bytes, seed = 0) => {
@@ -52,6 +74,10 @@ export const crc32c: Crc32c = (bytes, seed = 0) => {
 /** Loads all native packages, and names those that cannot be loaded. */
 export function missingNativePackages(): string[] {
   return (["@node-rs/crc32", "snappy", "lz4-napi"] as const).filter((name) => !native(name));
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 function native<Name extends keyof NativePackages>(name: Name): NativePackages[Name] | undefined {

@@ -46,8 +46,11 @@ export function snappyBlockSize(block: Uint8Array): number {
 const LZ4_MAGIC = 0x184d2204;
 export const LZ4_UNCOMPRESSED_BLOCK = 0x8000_0000;
 
-/** Walks an LZ4 frame (lz4_Frame_format.md): most Kafka clients declare no size. */
-export function checkLz4Frame(frame: Uint8Array, maxBytes: number): void {
+/**
+ * Returns the most that an LZ4 frame (lz4_Frame_format.md) can hold. It walks the frame, because most
+ * Kafka clients declare no size.
+ */
+export function checkLz4Frame(frame: Uint8Array, maxBytes: number): number {
   if (frame.length < 7 || littleEndian(new Reader(frame), 4) !== LZ4_MAGIC) {
     throw corrupt("not an LZ4 frame");
   }
@@ -83,12 +86,13 @@ export function checkLz4Frame(frame: Uint8Array, maxBytes: number): void {
   if (at + contentChecksum !== frame.length) throw corrupt("bytes after the end of an LZ4 frame");
   // Finding the exact size means walking the blocks, which is needed only if their upper bound is
   // too large.
-  if (size + bound <= maxBytes) return;
+  if (size + bound <= maxBytes) return size + bound;
   checkSize(size, maxBytes);
   for (const block of blocks) {
     size += lz4BlockSize(block, maxBytes - size);
     checkSize(size, maxBytes);
   }
+  return size;
 }
 
 export function lz4BlockSize(block: Uint8Array, maxBytes: number): number {

@@ -22,6 +22,7 @@ import type { Ports } from "../../ports/ports.ts";
 
 /** Proposals share a batch up to this size. A larger proposal gets a batch of its own. */
 const BATCH_BYTES = 64 * 1024;
+const NO_HEADERS: readonly never[] = [];
 const NO_PRODUCER = { producerId: NONE, producerEpoch: NONE };
 
 interface Draft {
@@ -36,11 +37,12 @@ export async function sealBatches(
   codec: Compression,
 ): Promise<readonly Uint8Array[]> {
   const drafts: (Draft | Uint8Array)[] = [];
+  const timestamp = clock.wallMs();
   let shared: BatchBuilder | undefined;
   for (const proposal of proposals) {
     const { marker, producer } = proposal;
     if (marker !== undefined) {
-      drafts.push(buildMarker(marker, clock.wallMs(), codecs.crc32c).bytes);
+      drafts.push(buildMarker(marker, timestamp, codecs.crc32c).bytes);
       shared = undefined;
       continue;
     }
@@ -51,9 +53,7 @@ export async function sealBatches(
       drafts.push({ builder, producer });
     }
     shared = producer === undefined ? builder : undefined;
-    for (const { key, value } of proposal) {
-      builder.append({ timestamp: clock.wallMs(), key, value, headers: [] });
-    }
+    for (const { key, value } of proposal) builder.appendFields(timestamp, key, value, NO_HEADERS);
   }
   const sealed: Uint8Array[] = [];
   for (const draft of drafts) {

@@ -14,7 +14,7 @@
  * The group is written only when a rebalance ends, so a new coordinator would otherwise wait for it.
  * Another such key holds when the group began, from `metadata.version` 14.
  */
-import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { EMPTY_BYTES, writeInt32 } from "../../base/bytes.ts";
 import type { ProposedRecord } from "../../coordinator/proposal-queue.ts";
 import { MalformedFrame, WireReader } from "../../kafka-wire/reader.ts";
 import { WireWriter } from "../../kafka-wire/writer.ts";
@@ -110,6 +110,20 @@ export function encodeOffsetKey(groupId: string, topic: string, partition: numbe
   writer.string(topic);
   writer.int32(partition);
   return writer.toBytes();
+}
+
+/** Like `encodeOffsetKey`, but it encodes the names once for consecutive partitions of a topic. */
+export function offsetKeysOf(groupId: string): (topic: string, partition: number) => Uint8Array {
+  let last: { readonly topic: string; readonly key: Uint8Array } | undefined;
+  return (topic, partition) => {
+    if (last?.topic !== topic) {
+      last = { topic, key: encodeOffsetKey(groupId, topic, partition) };
+      return last.key;
+    }
+    const key = last.key.slice();
+    writeInt32(key, key.length - 4, partition);
+    return key;
+  };
 }
 
 export function encodeGroupKey(groupId: string): Uint8Array {

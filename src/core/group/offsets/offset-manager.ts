@@ -30,10 +30,10 @@ import {
   type Verdicts,
 } from "../mirrored.ts";
 import {
-  encodeOffsetKey,
   encodeOffsetValue,
   type GroupRecord,
   type OffsetValue,
+  offsetKeysOf,
 } from "../offsets-topic/records.ts";
 import { BARE_DORMANT_AFTER_MS, DORMANT_AFTER_MS, type Dormancy } from "./dormancy.ts";
 import { type LossOf, movesBack, type OnUnknownLoss } from "./losses.ts";
@@ -264,10 +264,11 @@ export class OffsetManager {
   ): number {
     if (changes.length === 0) return group.proposedSequence;
     const { id, offsets } = group;
+    const keyOf = offsetKeysOf(id);
     const records = changes.map(({ topic, partition, value }): GroupRecord => {
       offsets.begin(topic, partition);
       return {
-        key: encodeOffsetKey(id, topic, partition),
+        key: keyOf(topic, partition),
         value: value === undefined ? null : encodeOffsetValue(value),
       };
     });

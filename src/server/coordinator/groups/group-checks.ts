@@ -90,7 +90,8 @@ export function checkCommit(request: OffsetCommit): GroupError | undefined {
   if (offsets.length > LIMITS.offsetsPerRequestCount) {
     return limit("offsets", offsets.length, `${LIMITS.offsetsPerRequestCount} offsets`);
   }
-  const keysBytes = offsets.length * utf8(groupId).length;
+  const mayBeTooLong = offsets.length * groupId.length * UTF8_LONGEST > COMMIT_KEYS_BYTES;
+  const keysBytes = mayBeTooLong ? offsets.length * utf8(groupId).length : 0;
   if (keysBytes > COMMIT_KEYS_BYTES) {
     return limit("offsets", keysBytes, `${COMMIT_KEYS_BYTES} bytes of group id over all offsets`);
   }

@@ -40,7 +40,7 @@ import type { NewTopic } from "../../../core/metadata/commands.ts";
 import type { MetadataDelta } from "../../../core/metadata/delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
-import { type BrokerId, uuidFrom } from "../../../core/model/ids.ts";
+import { type BrokerId, type TopicId, uuidFrom } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
@@ -276,7 +276,7 @@ export class GroupCoordinator implements GroupApi {
     const { topicIds } = this.#options.image();
     const offsets: CommitOffset[] = [];
     for (const one of request.offsets) {
-      if (!unknown?.has(one)) offsets.push({ ...one, topicId: topicIds.get(one.topic) });
+      if (!unknown?.has(one)) offsets.push(withTopicId(one, topicIds.get(one.topic)));
     }
     const result = await shard.call("commit", (groups, token, now) =>
       groups.commit(token, { ...request, offsets }, now, permission),
@@ -486,6 +486,23 @@ function unknownPartition(
   if (partition >= 0 && partition < count) return undefined;
   const message = `topic ${topic} has no partition ${partition}; its partitions are 0 to ${count - 1}`;
   return { code, message, field };
+}
+
+/** Names each field, because a spread that adds one takes V8 longer than the offset's encoding. */
+function withTopicId(one: CommitOffset, topicId: TopicId | undefined): Required<CommitOffset> {
+  const { exactOffset, leaderEpoch, metadata, offset, partition, replaces, retentionMs, topic } =
+    one;
+  return {
+    topic,
+    topicId,
+    partition,
+    offset,
+    exactOffset,
+    leaderEpoch,
+    metadata,
+    retentionMs,
+    replaces,
+  };
 }
 
 /** Merges the shard's results with the errors for unknown partitions, in request order. */

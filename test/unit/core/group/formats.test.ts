@@ -1,4 +1,5 @@
 /** Pins the bytes of the group formats: stored data and other clients depend on them. */
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { STICKY } from "../../../../src/core/group/assignors/sticky.ts";
 import {
@@ -15,6 +16,7 @@ import {
   encodeGroupValue,
   encodeOffsetKey,
   encodeOffsetValue,
+  offsetKeysOf,
 } from "../../../../src/core/group/offsets-topic/records.ts";
 import { filesBelow, importsOf } from "../../../tidy/source-files.ts";
 
@@ -147,4 +149,15 @@ it("does not make the SDK load the generated Kafka messages", () => {
     .filter(({ target }) => /kafka-wire|gen\/kafka/.test(target))
     .map(({ target }) => target.split("/").at(-1));
   expect(new Set(used)).toEqual(new Set(["reader.ts", "writer.ts"]));
+});
+
+it("the keys of one commit equal those that are encoded one by one", async () => {
+  const partitions = fc.array(fc.tuple(fc.constantFrom("a", "b", "", "né"), fc.integer()));
+  const property = fc.property(fc.string({ unit: "grapheme" }), partitions, (groupId, all) => {
+    const keyOf = offsetKeysOf(groupId);
+    expect(all.map((each) => keyOf(...each))).toEqual(
+      all.map((each) => encodeOffsetKey(groupId, ...each)),
+    );
+  });
+  await fc.assert(property, { seed: 1 });
 });

@@ -26,10 +26,12 @@ export async function offsetCommit(
   for (const { topic, name } of named) {
     if (name === undefined) continue;
     for (const one of topic.partitions) {
+      const { exactOffset, offset } = wideOffset(one.committedOffset);
       offsets.push({
         topic: name,
         partition: one.partitionIndex,
-        ...wideOffset(one.committedOffset),
+        offset,
+        exactOffset,
         leaderEpoch: one.committedLeaderEpoch,
         metadata: one.committedMetadata ?? "",
         retentionMs,

@@ -36,18 +36,20 @@ export async function txnOffsetCommit(
   const offsets = topics.flatMap(({ name, partitions, topicId }) =>
     name === undefined
       ? []
-      : partitions.map(
-          (one): CommitOffset => ({
+      : partitions.map((one): CommitOffset => {
+          const { exactOffset, offset } = wideOffset(one.committedOffset);
+          return {
             topic: name,
             // The topic can be recreated while the commit waits for the transaction coordinator.
             topicId: hasIds ? topicId : undefined,
             partition: one.partitionIndex,
-            ...wideOffset(one.committedOffset),
+            offset,
+            exactOffset,
             leaderEpoch: one.committedLeaderEpoch,
             metadata: one.committedMetadata ?? "",
             retentionMs: NONE,
-          }),
-        ),
+          };
+        }),
   );
   const deadlineMs = ports.clock.monotonicMs() + (version < RETRIES_LOADING ? LOADING_WAIT_MS : 0);
   const errorCodes = await inPieces(offsets, OFFSETS_AT_ONCE, async (piece) => {

@@ -97,6 +97,7 @@ export class AbandonedMessages {
 
   /** Passes what was put back, as far as the application has committed or acknowledged it since. */
   advance(state: PartitionState, { offset }: Pick<Processed, "offset">): void {
+    if (this.#last.size === 0) return;
     const last = this.#last.get(nameOf(state));
     const { position = offset } = state;
     if (last?.state !== state) return;

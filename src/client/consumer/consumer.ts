@@ -384,7 +384,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       this.#handedOn.onCommitRequested();
       return await this.#commits?.commit();
     }
-    const seen = new Set<string>();
+    const seen = new Set<unknown>();
     const commits = partitionsOf("offsets", offsets).map((entry) => {
       const { offset, partition, topic } = entry;
       const metadata = entry.metadata ?? "";
@@ -392,10 +392,10 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       if (!Number.isSafeInteger(offset) || offset < 0) {
         throw invalidArgument("offset", offset, "an integer of at least 0");
       }
-      const key = `${topic}-${partition}`;
-      if (seen.has(key)) throw invalid("offsets", key, "each partition once");
-      seen.add(key);
       const state = this.#driver.core.state(topic, partition);
+      const key = state ?? `${topic}-${partition}`;
+      if (seen.has(key)) throw invalid("offsets", `${topic}-${partition}`, "each partition once");
+      seen.add(key);
       const leaderEpoch = state?.epochOfCommit(offset) ?? NONE;
       const topicId = state?.deliveredTopicId || (state?.topicId ?? "");
       return { state, commit: { topic, topicId, partition, offset, leaderEpoch, metadata } };

@@ -149,16 +149,8 @@ export class GroupCommits {
   }
 
   #send(identity: Exclude<CommitIdentity, string>, nowMs: number): void {
-    const jobs: Job[] = [];
-    const offsets = new Map<string, OffsetToCommit>();
-    let deadlineMs = nowMs;
-    for (const job of this.#waiting) {
-      if (jobs.length > 0 && offsets.size + job.offsets.length > LIMITS.offsetsPerRequestCount)
-        break;
-      jobs.push(job);
-      deadlineMs = Math.max(deadlineMs, job.deadlineMs);
-      for (const each of job.offsets) offsets.set(keyOf(each), each);
-    }
+    const { jobs, offsets } = nextRequest(this.#waiting);
+    const deadlineMs = jobs.reduce((latest, job) => Math.max(latest, job.deadlineMs), nowMs);
     this.#waiting = this.#waiting.slice(jobs.length);
     this.#inFlight = jobs;
     const { groupId, groupInstanceId, requestTimeoutMs: patienceMs } = this.#options;
@@ -166,7 +158,7 @@ export class GroupCommits {
       groupId,
       ...identity,
       groupInstanceId: groupInstanceId ?? "",
-      offsets: [...offsets.values()],
+      offsets,
     };
     const settled = (settlement: Settlement) => this.#onSettled(settlement, jobs, identity);
     this.#calls.send({ commit }, { deadlineMs, patienceMs, refusals: REFUSALS, settled });
@@ -195,7 +187,8 @@ export class GroupCommits {
     const again: Job[] = [];
     const done: (readonly [Job, OttlaError | undefined])[] = [];
     for (const job of jobs) {
-      const errors = job.offsets.flatMap((each) => refused.get(keyOf(each)) ?? []);
+      const errors =
+        refused.size === 0 ? [] : job.offsets.flatMap((each) => refused.get(keyOf(each)) ?? []);
       const isUnknownTopic =
         errors.length > 0 && errors.every(({ code }) => UNKNOWN_TOPIC_ERRORS.has(code));
       if (isUnknownTopic) job.unknownSinceMs ??= nowMs;
@@ -217,6 +210,22 @@ export class GroupCommits {
     this.#failingSinceMs ??= nowMs;
     this.#retryAtMs = nowMs + retryDelayMs(nowMs - this.#failingSinceMs, this.#options.retry);
   }
+}
+
+/** The first jobs that fit one request, with the latest offset of each partition. */
+function nextRequest(waiting: readonly Job[]): {
+  readonly jobs: readonly Job[];
+  readonly offsets: readonly OffsetToCommit[];
+} {
+  if (waiting.length === 1) return { jobs: waiting, offsets: (waiting[0] as Job).offsets };
+  const jobs: Job[] = [];
+  const offsets = new Map<string, OffsetToCommit>();
+  for (const job of waiting) {
+    if (jobs.length > 0 && offsets.size + job.offsets.length > LIMITS.offsetsPerRequestCount) break;
+    jobs.push(job);
+    for (const each of job.offsets) offsets.set(keyOf(each), each);
+  }
+  return { jobs, offsets: [...offsets.values()] };
 }
 
 function keyOf({

@@ -18,7 +18,7 @@ interface NativePackages {
 
 interface Codec {
   compress(bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
-  /** `sizeBytes` is the most that the input can hold, by its framing. */
+  /** `sizeBytes` is the most that the whole batch can hold, by its framing. */
   decompress(bytes: Uint8Array, sizeBytes: number): Uint8Array | Promise<Uint8Array>;
 }
 

@@ -153,9 +153,9 @@ async function snappyFrame(bytes: Uint8Array): Promise<Uint8Array> {
 
 async function unframeSnappy(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
-  for (const block of snappyBlocks(bytes, maxBytes)) {
-    parts.push(plainBytes(await snappy.decompress(block, snappyBlockSize(block))));
-  }
+  const blocks = snappyBlocks(bytes, maxBytes);
+  const sizeBytes = blocks.reduce((sum, block) => sum + snappyBlockSize(block), 0);
+  for (const block of blocks) parts.push(plainBytes(await snappy.decompress(block, sizeBytes)));
   return concatBytes(parts);
 }
 

@@ -1,6 +1,7 @@
 import { copyFile, mkdtemp, readdir, rm, stat, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import type { KeyValueStore, WriteOperation } from "../../src/ports/key-value-store.ts";
@@ -221,4 +222,29 @@ test("an index reads large and tiny values after the store has closed, up to one
   await expect
     .poll(() => from(1).next(1, 1).catch(String), { interval: 500, timeout: 30_000 })
     .toContain("ENOENT");
+});
+
+test("an index returns what was written from any key on, for keys and values of any size", async () => {
+  const key = fc.uint8Array({ minLength: 1, maxLength: 3, min: 126, max: 129 });
+  const size = fc.oneof(fc.nat(128), fc.integer({ min: 4_096, max: 300_000 }));
+  const written = fc.uniqueArray(fc.tuple(key, size), { selector: ([each]) => each.join() });
+  const property = fc.asyncProperty(written, fc.array(key, { minLength: 5 }), async (all, keys) => {
+    const puts = [[keyOf(0), LARGE_BYTES] as const, ...all].map(([each, bytes], at) => ({
+      type: "put" as const,
+      key: each,
+      value: Buffer.alloc(bytes, `value ${at}`),
+    }));
+    const store = await levelStores.open(fresh(), { appendOnly: true });
+    await store.write(puts, { sync: false });
+    const index = (await store.index?.(keyOf(0)))!;
+    await store.close();
+    puts.sort((left, right) => Buffer.compare(left.key, right.key));
+    for (const gte of keys) {
+      const wanted = puts.filter((each) => Buffer.compare(each.key, gte) >= 0);
+      const read = await index.iterate({ gte }).next(100, Infinity);
+      expect(read.map((each) => [...each.key])).toEqual(wanted.map((each) => [...each.key]));
+      expect(read.filter(({ value }, at) => !wanted[at]!.value.equals(value))).toHaveLength(0);
+    }
+  });
+  await fc.assert(property, { seed: 31, numRuns: 15 });
 });

@@ -27,7 +27,8 @@ export async function writeAll(
 /** What remains of `parts` after their first `bytes`. Empty if no byte remains. */
 export function after(parts: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
   let skipped = bytes;
-  for (const [index, part] of parts.entries()) {
+  for (let index = 0; index < parts.length; index++) {
+    const part = parts[index] as Uint8Array;
     if (skipped < part.length) return [part.subarray(skipped), ...parts.slice(index + 1)];
     skipped -= part.length;
   }

@@ -11,7 +11,13 @@ import fs, { constants } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
-import { readInt64, readUint32, writeInt32, writeInt64 } from "../../core/base/bytes.ts";
+import {
+  EMPTY_BYTES,
+  readInt64,
+  readUint32,
+  writeInt32,
+  writeInt64,
+} from "../../core/base/bytes.ts";
 import type { Allocate, Entry, NextOptions, WriteOperation } from "../../ports/key-value-store.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 import { open } from "../disk/open-file.ts";
@@ -42,12 +48,9 @@ export type ValueReader = (
  * Whether `value` is a pointer. A value that happens to look like one must be stored in the file.
  */
 export function isPointer(value: Uint8Array): boolean {
-  return value.length === POINTER_BYTES && MARK.every((byte, index) => byte === value[index]);
-}
-
-/** The position of the value that `pointer` refers to. */
-function pointedAt(pointer: Uint8Array): number {
-  return readInt64(pointer, OFFSET_AT);
+  if (value.length !== POINTER_BYTES) return false;
+  for (let at = 0; at < OFFSET_AT; at++) if (value[at] !== MARK[at]) return false;
+  return true;
 }
 
 /** The size of the value that `pointer` refers to. */
@@ -88,9 +91,13 @@ function valueBytes(operation: WriteOperation): number {
   return (operation.rest ?? []).reduce((sum, { length }) => sum + length, operation.value.length);
 }
 
+/** A value that is read from the file. */
 interface Place {
+  /** Among the entries. */
+  readonly index: number;
   readonly at: number;
   readonly size: number;
+  value: Uint8Array;
 }
 
 export class ValueFile {
@@ -171,21 +178,31 @@ export function detachedReader(source: Source): ValueReader {
   return (entries, options) => source.file.use((fd) => resolve(fd, source, entries, options));
 }
 
+/** Reads the value at each pointer, or as much of it as the file holds. */
 async function resolve(
   fd: number | undefined,
   { file, endBytes }: Source,
   entries: readonly Entry[],
   options?: NextOptions,
 ): Promise<readonly Entry[]> {
-  const pointers = entries.map(({ value }) => value).filter(isPointer);
-  const values = await readValues(fd, endBytes, pointers, options?.allocate);
-  let next = 0;
-  return entries.map((entry) => {
-    if (entry.value !== pointers[next]) return entry;
-    const [key, value] = [entry.key, values[next++] as Uint8Array];
-    if (options?.wantsPlaces !== true) return { key, value };
-    return { key, value, place: { file, at: pointedAt(entry.value) } };
-  });
+  const resolved = entries.slice();
+  for (const run of runsOf(entries, endBytes)) {
+    let left: readonly Uint8Array[] = allocateRun(run, options?.allocate ?? uninitialized);
+    let end = (run[0] as Place).at;
+    while (fd !== undefined && left.length > 0) {
+      const { bytesRead } = await readv(fd, left, end);
+      if (bytesRead === 0) break;
+      end += bytesRead;
+      left = after(left, bytesRead);
+    }
+    for (const { at, index, size, value: whole } of run) {
+      const { key } = entries[index] as Entry;
+      // The rest of the buffers is uninitialized memory, which no caller may see.
+      const value = at + size <= end ? whole : whole.slice(0, Math.max(0, end - at));
+      resolved[index] = options?.wantsPlaces ? { key, value, place: { file, at } } : { key, value };
+    }
+  }
+  return resolved;
 }
 
 async function openExisting(path: string): Promise<FileHandle | undefined> {
@@ -197,77 +214,41 @@ async function openExisting(path: string): Promise<FileHandle | undefined> {
   }
 }
 
-/**
- * Reads the value at each pointer, or as much of it as the file holds. Values that follow each other
- * in the file are read in one call.
- */
-async function readValues(
-  fd: number | undefined,
-  endBytes: number,
-  pointers: readonly Uint8Array[],
-  allocate: Allocate = uninitialized,
-): Promise<readonly Uint8Array[]> {
+/** Groups the values that follow each other in the file, so that one call reads them. */
+function runsOf(entries: readonly Entry[], endBytes: number): Place[][] {
   const runs: Place[][] = [];
-  let end = -1;
-  for (const pointer of pointers) {
-    const place = placeOf(pointer, endBytes);
-    if (place.at === end) runs.at(-1)?.push(place);
+  for (let index = 0, end = -1; index < entries.length; index++) {
+    const { value: pointer } = entries[index] as Entry;
+    if (!isPointer(pointer)) continue;
+    // The pointer may be damaged too, so the place is limited to the file's real size.
+    const stated = readInt64(pointer, OFFSET_AT);
+    const at = stated < 0 ? endBytes : Math.min(stated, endBytes);
+    const size = Math.min(pointedBytes(pointer), endBytes - at);
+    const place = { index, at, size, value: EMPTY_BYTES };
+    if (at === end) runs.at(-1)?.push(place);
     else runs.push([place]);
-    end = place.at + place.size;
+    end = at + size;
   }
-  const values: Uint8Array[] = [];
-  for (const run of runs) values.push(...(await readRun(fd, run, allocate)));
-  return values;
+  return runs;
 }
 
-/** The pointer may be damaged too, so the place is limited to the file's real size. */
-function placeOf(pointer: Uint8Array, endBytes: number): Place {
-  const stated = pointedAt(pointer);
-  const at = stated < 0 ? endBytes : Math.min(stated, endBytes);
-  return { at, size: Math.min(pointedBytes(pointer), endBytes - at) };
-}
-
-async function readRun(
-  fd: number | undefined,
-  run: readonly Place[],
-  allocate: Allocate,
-): Promise<readonly Uint8Array[]> {
-  const { buffers, values } = buffersFor(run, allocate);
-  let end = (run[0] as Place).at;
-  for (let left = after(buffers, 0); left.length > 0;) {
-    const bytesRead = fd === undefined ? 0 : (await readv(fd, left, end)).bytesRead;
-    if (bytesRead === 0) {
-      // The rest of the buffers is uninitialized memory, which no caller may see.
-      return values.map((value, index) =>
-        value.slice(0, Math.max(0, end - (run[index] as Place).at)),
-      );
-    }
-    end += bytesRead;
-    left = after(left, bytesRead);
-  }
-  return values;
-}
-
-/** Buffers for the values of a run, and a view for each value. */
-function buffersFor(
-  run: readonly Place[],
-  allocate: Allocate,
-): { buffers: Uint8Array[]; values: Uint8Array[] } {
+/** Gives each place a view for its value, and returns the buffers behind them. */
+function allocateRun(run: readonly Place[], allocate: Allocate): Uint8Array[] {
   const buffers: Uint8Array[] = [];
-  const values: Uint8Array[] = [];
-  let first = 0;
-  for (const [index, { at, size }] of run.entries()) {
+  for (let first = 0, last = 0; last < run.length; last++) {
     const begin = (run[first] as Place).at;
-    const next = run[index + 1];
-    if (next !== undefined && next.at + next.size - begin <= SHARED_BYTES) continue;
+    const { at, size } = run[last] as Place;
+    if (at + size + (run[last + 1]?.size ?? Infinity) - begin <= SHARED_BYTES) continue;
     const buffer = allocate(at + size - begin);
     buffers.push(buffer);
-    for (const place of run.slice(first, index + 1)) {
-      values.push(buffer.subarray(place.at - begin, place.at - begin + place.size));
+    for (; first <= last; first++) {
+      const place = run[first] as Place;
+      const from = place.at - begin;
+      place.value =
+        place.size === buffer.length ? buffer : buffer.subarray(from, from + place.size);
     }
-    first = index + 1;
   }
-  return { buffers, values };
+  return buffers;
 }
 
 /** This skips the zero fill that a plain array would get. */

@@ -1,5 +1,4 @@
 /** A copy of a run of LevelDB's entries, from which the value file is read without the database. */
-import { Buffer } from "node:buffer";
 import { concatBytes } from "../../core/base/bytes.ts";
 import type { Entry, EntryIterator, StoreIndex } from "../../ports/key-value-store.ts";
 import { isPointer, pointedBytes, type ValueReader } from "./value-file.ts";
@@ -68,13 +67,28 @@ export class ValueIndex implements StoreIndex {
     let [low, high] = [0, this.#count];
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (Buffer.compare(this.#part(2 * middle), key) < 0) low = middle + 1;
+      if (this.#isBelow(2 * middle, key)) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
+  /** Compares in place, because a view for each step would cost more than the search. */
+  #isBelow(index: number, key: Uint8Array): boolean {
+    const begin = this.#begin(index);
+    const length = (this.#ends[index] as number) - begin;
+    for (let at = 0; at < length && at < key.length; at++) {
+      const difference = (this.#bytes[begin + at] as number) - (key[at] as number);
+      if (difference !== 0) return difference < 0;
+    }
+    return length < key.length;
+  }
+
   #part(index: number): Uint8Array {
-    return this.#bytes.subarray(index === 0 ? 0 : this.#ends[index - 1], this.#ends[index]);
+    return this.#bytes.subarray(this.#begin(index), this.#ends[index]);
+  }
+
+  #begin(index: number): number {
+    return index === 0 ? 0 : (this.#ends[index - 1] as number);
   }
 }

@@ -33,12 +33,12 @@ test("a buffer is at most an eighth larger than its use", async () => {
   await fc.assert(property);
 });
 
-test("the pool keeps 32 MiB, and only while reads use them", () => {
+test("the pool keeps 128 MiB, and only while reads use them", () => {
   const pool = new BufferPool();
-  let previous = new Set(buffersOf(pool, 2 ** 20, 40));
+  let previous = new Set(buffersOf(pool, 2 ** 22, 40));
   const reusedCounts = [1, 1, 2, 0].map((trimsCount) => {
     for (let count = 0; count < trimsCount; count++) pool.trimIdle();
-    const buffers = buffersOf(pool, 2 ** 20, 40);
+    const buffers = buffersOf(pool, 2 ** 22, 40);
     const reused = buffers.filter((buffer) => previous.has(buffer));
     previous = new Set(buffers);
     return reused.length;

@@ -116,19 +116,72 @@ describe("ReadAhead", () => {
     expect(readAhead.bytes).toBe(0);
   });
 
-  test("runs are longer while the budget is mostly free", async () => {
-    const runsWith = async (readAhead: ReadAhead): Promise<number> => {
-      const { segment, source, counts } = stored(even);
-      for (let from = 0; from < 60; from += 2) await readAhead.read(segment, from, limits, source);
-      return counts.runs;
+  /** The readers take turns, each in a segment of its own. */
+  async function readTogether(readAhead: ReadAhead, readersCount: number) {
+    const { all, source, counts } = stored(even);
+    const segments = Array.from({ length: readersCount }, () => stored(even).segment);
+    const loaded: Batch[] = [];
+    const note = (batches: readonly Batch[], known: readonly Batch[] = []) => {
+      loaded.push(...batches.slice(known.length));
+      return batches;
     };
-    const crowded = new ReadAhead(200_000);
-    // Each reader that stops leaves a cursor.
-    while (crowded.bytes < 100_000) {
+    const counting: ChunkSource = {
+      read: async (from, wanted, known) => note(await source.read(from, wanted, known), known),
+      readAhead: async (from, wanted) => note(await source.readAhead(from, wanted)),
+    };
+    for (let from = 0; from < all.length; from += 2)
+      await Promise.all(segments.map((each) => readAhead.read(each, from, limits, counting)));
+    return { ...counts, loadedCount: loaded.length };
+  }
+
+  test.each([1, 4, 12, 40])("%i readers load each batch once", async (readersCount) => {
+    const { loadedCount } = await readTogether(new ReadAhead(100_000), readersCount);
+    expect(loadedCount).toBe(readersCount * even.length);
+  });
+
+  test("readers have equal shares, and none is read ahead with less than one read", async () => {
+    const readAhead = new ReadAhead(100_000);
+    expect(await readTogether(readAhead, 40)).toMatchObject({ reads: 40 * 30, runs: 0 });
+    // Readers that have reached the end take no share.
+    const [alone, shared] = [await readTogether(readAhead, 1), await readTogether(readAhead, 8)];
+    expect(alone).toEqual(await readTogether(new ReadAhead(100_000), 1));
+    expect(shared.runs / 8).toBeGreaterThan(alone.runs);
+  });
+
+  test("readers that failed, left or never continued take no share", async () => {
+    const readAhead = new ReadAhead(100_000);
+    const failing = { ...stored(even).source, read: () => Promise.reject(new Error("disk")) };
+    const unloaded = (source: ChunkSource) => ({ ...source, readAhead: async () => [] });
+    for (let count = 0; count < 20; count++) {
       const { segment, source } = stored(even);
-      await crowded.read(segment, 0, limits, source);
+      for (const from of [0, 2, 20]) await readAhead.read(segment, from, limits, unloaded(source));
+      await expect(readAhead.read(segment, 22, limits, failing)).rejects.toThrow("disk");
     }
-    expect(await runsWith(new ReadAhead(200_000))).toBeLessThan(await runsWith(crowded));
+    readAhead.trimIdle();
+    readAhead.trimIdle();
+    const { segment, source } = stored(even);
+    for (let from = 0; from < 57; from += 3) await readAhead.read(segment, from, limits, source);
+    expect(await readTogether(readAhead, 1)).toEqual(await readTogether(new ReadAhead(100_000), 1));
+  });
+
+  test("the buffers of a reader that has left return to the pool", async () => {
+    const { all, segment } = stored(even);
+    const allocated: ArrayBufferLike[] = [];
+    const read = async (from, wanted) =>
+      expected(all, from, wanted).map(({ header, bytes: source }) => {
+        const bytes = wanted.allocate(source.length);
+        allocated.push(bytes.buffer);
+        return { header, bytes };
+      });
+    const poison = vi.fn();
+    const readAhead = new ReadAhead(undefined, undefined, new BufferPool(poison));
+    const lending = { onLent: (release) => release(), ...limits };
+    for (const from of [0, 2, 4])
+      await readAhead.read(segment, from, lending, { read, readAhead: read });
+    expect(poison.mock.calls.length).toBeLessThan(allocated.length);
+    readAhead.trimIdle();
+    readAhead.trimIdle();
+    expect(poison).toHaveBeenCalledTimes(allocated.length);
   });
 
   test("scattered reads cause no read-ahead", async () => {

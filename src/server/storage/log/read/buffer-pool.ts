@@ -6,13 +6,17 @@
  * buffer is then never reused, and the garbage collector frees it.
  */
 import { assert } from "../../../../core/base/assert.ts";
+import { LIMITS } from "../../../../core/model/limits.ts";
 import type { Batch } from "../../../../core/record/batch.ts";
 import type { Allocate } from "../../../../ports/key-value-store.ts";
 import type { Ports } from "../../../../ports/ports.ts";
 import type { Release } from "../../log-api.ts";
 
-/** The limit for buffers that wait for reuse. */
-const FREE_BYTES = 32 * 1024 * 1024;
+/**
+ * The limit for buffers that wait for reuse. Many readers release and take buffers in waves, so this is
+ * half of a listener's memory for responses.
+ */
+const FREE_BYTES = LIMITS.answersBytes / 2;
 /** Sizes are rounded up to this many leading bits, which adds at most an eighth. */
 const SIZE_BITS = 4;
 
@@ -85,19 +89,19 @@ export class BufferPool {
 
   /** Empties `held`, so that a second call releases nothing. */
   #release(held: Pooled[]): void {
-    for (const pooled of held.splice(0)) {
+    for (let pooled = held.pop(); pooled !== undefined; pooled = held.pop()) {
       const { length } = pooled.bytes;
       if (--pooled.holdersCount > 0 || this.#freeBytes + length > FREE_BYTES) continue;
       this.#poison?.(pooled.bytes);
-      const free = this.#free.get(length) ?? [];
-      free.push(pooled);
-      this.#free.set(length, free);
+      const free = this.#free.get(length);
+      if (free === undefined) this.#free.set(length, [pooled]);
+      else free.push(pooled);
       this.#freeBytes += length;
     }
   }
 }
 
 function roundUp(sizeBytes: number): number {
-  const step = 2 ** Math.max(0, 32 - Math.clz32(sizeBytes) - SIZE_BITS);
+  const step = 1 << Math.max(0, 32 - Math.clz32(sizeBytes) - SIZE_BITS);
   return Math.ceil(sizeBytes / step) * step;
 }

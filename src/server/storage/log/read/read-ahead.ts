@@ -1,7 +1,8 @@
 /**
  * Reads ahead of consumers and followers that work through a backlog. A read that begins where an
  * earlier one ended is sequential. The next batches are then loaded in a long chunk while the reader
- * handles the response.
+ * handles the response. Sequential readers have equal shares of the budget, and a share that is
+ * smaller than one read gives no read-ahead: so many readers keep the broker busy without it.
  *
  * Nothing here needs invalidation. The batches of a `Segment` never change: truncation and the log
  * cleaner replace the object, and the caller checks that the segment is still present.
@@ -18,14 +19,11 @@ import { cost } from "./tail-cache.ts";
 
 /** For all logs of a broker. A reader that finds it used up reads without read-ahead. */
 const BUDGET_BYTES = 24 * 1024 * 1024;
-/** A chunk holds this many reads, up to `CHUNK_BYTES_MAX`. */
-const CHUNK_READS_COUNT = 3;
-const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
-/**
- * Each chunk costs an iterator and several calls to the thread pool, so chunks are this much longer
- * while less than half of the budget is in use.
- */
-const LONG_CHUNK_FACTOR = 2;
+/** A chunk holds this many reads, up to `CHUNK_BYTES_MAX`, because each costs a call to the thread pool. */
+const CHUNK_READS_COUNT = 6;
+const CHUNK_BYTES_MAX = 8 * 1024 * 1024;
+/** The next chunk is loaded when fewer reads are ready, and less than this part of the reader's share. */
+const LOW = { readsCount: 2, ofShare: 1 / 3 } as const;
 /** What a cursor without batches counts against the budget. */
 const CURSOR_BYTES = 1_024;
 /**
@@ -66,6 +64,8 @@ export class ReadAhead {
   readonly #limitBytes: number;
   /** By segment and the offset of the next read. */
   readonly #parked = new Map<Segment, Map<Offset, Cursor>>();
+  /** The cursors that a read has continued, parked or not. They share the budget. */
+  readonly #sequential = new Set<Cursor>();
   readonly #reads = new Semaphore(READS_COUNT);
   readonly #largeReads = new Semaphore(LARGE_READS_COUNT);
   readonly #pace: ReadPace | undefined;
@@ -91,37 +91,42 @@ export class ReadAhead {
     segment: Segment,
     from: Offset,
     limits: ReadLimits,
-    given: ChunkSource,
+    source: ChunkSource,
   ): Promise<readonly Batch[]> {
-    const source = limits.isForFollower === true ? given : this.#paced(segment, given);
     const found = this.#take(segment, from);
+    if (found !== undefined) this.#sequential.add(found);
     const cursor = found ?? newCursor();
     const end = Math.min(limits.upTo, segment.endOffset);
-    if (cursor.loading !== undefined && !suffices(cursor.ready, limits.maxBytes, end)) {
-      await cursor.loading;
-    }
-    if (!suffices(cursor.ready, limits.maxBytes, end)) {
-      const reads =
-        (source.maxBatchBytes ?? 0) > LARGE_BATCH_BYTES ? this.#largeReads : this.#reads;
+    try {
+      if (cursor.loading !== undefined && !suffices(cursor.ready, limits.maxBytes, end)) {
+        await cursor.loading;
+      }
+      let { ready } = cursor;
       const lent = limits.onLent && this.#buffers.lend();
-      const read = () => source.read(from, { allocate: lent?.allocate, ...limits }, cursor.ready);
-      this.#setReady(cursor, await (limits.isForFollower === true ? read() : reads.run(read)));
+      if (!suffices(ready, limits.maxBytes, end)) {
+        const known = ready;
+        const read = () => source.read(from, { allocate: lent?.allocate, ...limits }, known);
+        const reads =
+          (source.maxBatchBytes ?? 0) > LARGE_BATCH_BYTES ? this.#largeReads : this.#reads;
+        const bytes = Math.max(0, expectedBytes(segment, from, limits) - costOf(known));
+        ready = await (limits.isForFollower ? read() : reads.run(() => this.#paced(bytes, read)));
+      }
+      const { taken, rest } = takeWithin(ready, limits);
+      // A reader without `onLent` holds its batches too, because they may come from another reader's cursor.
+      const release = this.#buffers.hold(taken);
+      limits.onLent?.(release);
+      this.#setReady(cursor, rest);
       lent?.release();
+      const next = endOf(taken);
+      if (next !== undefined && next < end && this.#park(segment, next, cursor) && found) {
+        const maxBytes = this.#chunkBytes(cursor, taken, limits.maxBytes, end);
+        if (maxBytes > 0)
+          this.#load(cursor, segment, endOf(rest) ?? next, { ...limits, maxBytes }, source);
+      }
+      return taken;
+    } finally {
+      if (cursor.heldBytes === 0) this.#drop(cursor);
     }
-    const { taken: batches, rest } = takeWithin(cursor.ready, limits);
-    // A reader without `onLent` holds its batches too, because they may come from another reader's cursor.
-    const release = this.#buffers.hold(batches);
-    limits.onLent?.(release);
-    this.#setReady(cursor, rest);
-    const next = endOf(batches);
-    if (next === undefined || next >= end || !this.#park(segment, next, cursor)) {
-      this.#setReady(cursor, []);
-      return batches;
-    }
-    const isLow = !suffices(cursor.ready, 2 * limits.maxBytes, end);
-    if (found !== undefined && isLow)
-      this.#load(cursor, endOf(cursor.ready) ?? next, limits, source);
-    return batches;
   }
 
   /** Drops the cursors and buffers that no read has used since the previous call. */
@@ -129,24 +134,21 @@ export class ReadAhead {
     this.#buffers.trimIdle();
     for (const [segment, cursors] of this.#parked) {
       for (const [offset, cursor] of cursors) {
-        if (cursor.isIdle && cursor.loading === undefined) this.#take(segment, offset);
-        else cursor.isIdle = true;
+        if (cursor.isIdle && cursor.loading === undefined) {
+          this.#take(segment, offset);
+          this.#drop(cursor);
+        } else cursor.isIdle = true;
       }
     }
   }
 
-  #paced(segment: Segment, source: ChunkSource): ChunkSource {
-    const pace = this.#pace;
-    if (pace === undefined) return source;
-    return {
-      ...source,
-      read: (from, limits, known) =>
-        pace.run(Math.max(0, expectedBytes(segment, from, limits) - costOf(known)), () =>
-          source.read(from, limits, known),
-        ),
-      readAhead: (from, limits) =>
-        pace.run(expectedBytes(segment, from, limits), () => source.readAhead(from, limits)),
-    };
+  #paced(bytes: number, read: () => Promise<readonly Batch[]>): Promise<readonly Batch[]> {
+    return this.#pace?.run(bytes, read) ?? read();
+  }
+
+  #drop(cursor: Cursor): void {
+    this.#sequential.delete(cursor);
+    this.#setReady(cursor, []);
   }
 
   #setReady(cursor: Cursor, ready: readonly Batch[]): void {
@@ -177,10 +179,26 @@ export class ReadAhead {
     return true;
   }
 
-  #load(cursor: Cursor, from: Offset, limits: ReadLimits, source: ChunkSource): void {
-    const chunkBytes = Math.min(CHUNK_READS_COUNT * limits.maxBytes, CHUNK_BYTES_MAX);
-    const maxBytes =
-      2 * this.#bytes < this.#limitBytes ? LONG_CHUNK_FACTOR * chunkBytes : chunkBytes;
+  /** The size of the chunk to load after a read has returned `taken`, or 0 for none. */
+  #chunkBytes(cursor: Cursor, taken: readonly Batch[], readBytes: number, end: Offset): number {
+    const shareBytes = this.#limitBytes / this.#sequential.size;
+    // The budget also counts the batches' objects, which may be larger than their bytes.
+    const payloadRatio = bytesOf(taken) / costOf(taken);
+    const roomBytes = Math.floor(payloadRatio * (shareBytes - cursor.heldBytes));
+    if (roomBytes < Math.min(readBytes, CHUNK_BYTES_MAX)) return 0;
+    const lowBytes = Math.min(LOW.readsCount * readBytes, LOW.ofShare * shareBytes);
+    if (suffices(cursor.ready, lowBytes, end)) return 0;
+    return Math.min(CHUNK_READS_COUNT * readBytes, CHUNK_BYTES_MAX, roomBytes);
+  }
+
+  #load(
+    cursor: Cursor,
+    segment: Segment,
+    from: Offset,
+    limits: ReadLimits,
+    source: ChunkSource,
+  ): void {
+    const { maxBytes } = limits;
     // A chunk has at least one batch, which may be larger than the limit.
     const reserved = Math.max(maxBytes, cursor.ready.at(-1)?.bytes.length ?? 0);
     if (cursor.loading !== undefined || this.#bytes + reserved > this.#limitBytes) return;
@@ -192,16 +210,20 @@ export class ReadAhead {
       cursor.loadingBytes = 0;
       const isParked = cursor.heldBytes > 0;
       const fits = this.#bytes - reserved + costOf(chunk) <= this.#limitBytes;
-      if (chunk[0]?.header.baseOffset === from && (fits || !isParked)) {
+      const isWanted = isParked ? fits : this.#sequential.has(cursor);
+      if (isWanted && chunk[0]?.header.baseOffset === from) {
         this.#setReady(cursor, [...cursor.ready, ...chunk]);
       }
       lent?.release();
       if (isParked) this.#hold(cursor, sizeOf(cursor));
     };
+    const chunkLimits = { maxBytes, upTo: limits.upTo, allocate: lent?.allocate };
+    const read = () => source.readAhead(from, chunkLimits);
+    const reading = limits.isForFollower
+      ? read()
+      : this.#paced(expectedBytes(segment, from, chunkLimits), read);
     // After a failure the reader reads these batches itself, and gets the error if it persists.
-    cursor.loading = source
-      .readAhead(from, { maxBytes, upTo: limits.upTo, allocate: lent?.allocate })
-      .then(loaded, () => loaded([]));
+    cursor.loading = reading.then(loaded, () => loaded([]));
   }
 
   #hold(cursor: Cursor, bytes: number): void {
@@ -237,6 +259,10 @@ function costOf(batches: readonly Batch[]): number {
   return batches.reduce((sum, batch) => sum + cost(batch), 0);
 }
 
+function bytesOf(batches: readonly Batch[]): number {
+  return batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
+}
+
 export function endOf(batches: readonly Batch[]): Offset | undefined {
   const last = batches.at(-1);
   return last === undefined ? undefined : lastOffset(last.header) + 1;
@@ -246,5 +272,5 @@ export function endOf(batches: readonly Batch[]): Offset | undefined {
 function suffices(batches: readonly Batch[], maxBytes: number, end: Offset): boolean {
   const reached = endOf(batches);
   if (reached === undefined) return false;
-  return reached >= end || batches.reduce((sum, { bytes }) => sum + bytes.length, 0) >= maxBytes;
+  return reached >= end || bytesOf(batches) >= maxBytes;
 }

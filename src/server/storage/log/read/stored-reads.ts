@@ -63,7 +63,7 @@ export class StoredReads {
   read(from: Offset, limits: ReadLimits): Promise<readonly Batch[]> {
     const segment = this.#source.segments().findLast(({ baseOffset }) => baseOffset <= from);
     assert(segment !== undefined, `a segment holds offset ${from}`);
-    return this.#checkEpochs(this.#readFrom(segment, from, limits));
+    return this.#readFrom(segment, from, limits);
   }
 
   /** See `PartitionLog.locate`. */
@@ -106,7 +106,7 @@ export class StoredReads {
       },
     });
     segment.assertPresent();
-    return batches;
+    return this.#checkEpochs(batches);
   }
 
   /** Undefined without an index, and after any error. The database then decides what is wrong. */
@@ -217,7 +217,7 @@ export class StoredReads {
         await iterator.close();
       }
     });
-    return await this.#checkEpochs(read);
+    return this.#checkEpochs(await read);
   }
 
   /**
@@ -239,8 +239,7 @@ export class StoredReads {
     }
   }
 
-  async #checkEpochs(read: Promise<readonly Batch[]>): Promise<readonly Batch[]> {
-    const batches = await read;
+  #checkEpochs(batches: readonly Batch[]): readonly Batch[] {
     const error = this.#epochError(batches);
     if (error !== undefined) throw this.#source.onFailed(error);
     return batches;

@@ -15,9 +15,8 @@ import { spawnSync } from "node:child_process";
  * directly in the old generation. The buffers of large batches then stay until a full collection,
  * and bulk writes cost about 30 % more CPU.
  *
- * `--no-parallel-scavenge` and `--no-concurrent-array-buffer-sweeping`: a scavenge takes about half
- * a millisecond, which is too short to share with other threads. The event loop would wait for
- * them, and they have a low priority (`v8-threads.ts`).
+ * `--no-concurrent-array-buffer-sweeping`: freeing the buffers after a scavenge is too short a task for
+ * another thread. The event loop would wait for it, and it has a low priority (`v8-threads.ts`).
  *
  * `--no-memory-reducer`: see `resting-heap.ts`.
  */
@@ -25,7 +24,6 @@ export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
   "--max-semi-space-size=16",
   "--no-allocation-site-pretenuring",
-  "--no-parallel-scavenge",
   "--no-concurrent-array-buffer-sweeping",
   "--no-memory-reducer",
 ];

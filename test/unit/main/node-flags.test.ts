@@ -31,11 +31,7 @@ test("a flag that this Node does not know is left out", () => {
 });
 
 test("a value that the operator chose is kept", () => {
-  const threadFlags = [
-    "--no-parallel-scavenge",
-    "--no-concurrent-array-buffer-sweeping",
-    "--no-memory-reducer",
-  ];
+  const threadFlags = ["--no-concurrent-array-buffer-sweeping", "--no-memory-reducer"];
   expect(restart({ env: { NODE_OPTIONS: "--max_semi_space_size=16" } })).toEqual([
     [
       "node",

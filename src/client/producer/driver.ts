@@ -283,6 +283,8 @@ export class ProducerDriver {
         },
         onResponse: () => {
           this.touch();
+          // A caller that awaits each send can then make its next one before this turn's drain.
+          this.#settle(this.core.takeLastSettled());
         },
         onEnd: (error, isClean) => {
           if (this.#streams.get(brokerId) === stream) this.#dropStream(brokerId, error, isClean);

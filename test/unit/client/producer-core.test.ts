@@ -101,6 +101,18 @@ function sequence(batch: Batch): number {
   return readBatchHeader(batch.bytes as Uint8Array).baseSequence;
 }
 
+describe("answered batches", () => {
+  it("are settled before the next drain only if no other is left, and only once", () => {
+    const bench = new Bench();
+    const [first, second] = [bench.send("first"), bench.send("second")];
+    bench.answer(first, 0);
+    expect(bench.core.takeLastSettled()).toEqual([]);
+    bench.answer(second, 1);
+    expect(bench.core.takeLastSettled()).toEqual([first, second]);
+    expect(bench.drain().settled).toEqual([]);
+  });
+});
+
 describe("a topic that seems deleted", () => {
   it("is kept while it has a batch, and never repeats a sequence if it returns", () => {
     const bench = new Bench();

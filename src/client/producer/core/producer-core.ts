@@ -532,6 +532,11 @@ export class ProducerCore<Attachment> {
     return { sends, compress, settled, metadataWanted, identityWanted, hungBrokers, wakeAtMs };
   }
 
+  /** Takes the settled batches before the next `drain`, if no other batch is left. */
+  takeLastSettled(): readonly ProducerBatch<Attachment>[] {
+    return this.#unsettled.size === 0 ? this.#settled.splice(0) : [];
+  }
+
   readonly #below = (bound: number): number => this.#prng.below(bound);
 
   #newTopic(name: string): TopicQueues<Attachment> {

@@ -1,8 +1,9 @@
 /** Decides what is stored for each record of a client's batch, given what the partition already has. */
+import type { Offset } from "../model/ids.ts";
 import { AwaitedDeliveries } from "./awaited-deliveries.ts";
 import { hasSameTimes, recreated } from "./next-run.ts";
 import { mayHaveReceipt, receiptKey, renewedReceipt } from "./receipts.ts";
-import { type Change, type Due, pack, type Timing } from "./records.ts";
+import { type Change, type Due, type PendingRecord, pack, type Timing } from "./records.ts";
 import { type Holder, holderOf, placeholder, verdictOf } from "./reservations.ts";
 import type { TimeBounds } from "./steady-clock.ts";
 
@@ -53,6 +54,8 @@ export class BatchDecision {
   readonly duplicates: number[] = [];
   readonly conflicts: number[] = [];
   readonly awaited = new AwaitedDeliveries();
+  /** Indexes of the stored records without an id. */
+  readonly #added: number[] = [];
   readonly #options: DecisionOptions;
   readonly #timings: Map<string, Timing | undefined>;
 
@@ -66,6 +69,18 @@ export class BatchDecision {
     for (const [index, candidate] of candidates.entries()) {
       yield candidate.isNamed ? this.#replace(candidate, index) : this.#add(candidate, index);
     }
+  }
+
+  /**
+   * The stored records, once the batch has its offsets. None if any record has a time, because that
+   * one may be due before the others.
+   */
+  undelayed(candidates: readonly Candidate[], baseOffset: Offset): PendingRecord[] {
+    if (candidates.some(({ due }) => due === undefined)) return [];
+    return this.#added.map((index) => {
+      const { content, key, timing } = candidates[index] as Candidate & { timing: Timing };
+      return { key, timing, content, dueMs: timing.dueMs, offset: baseOffset + index };
+    });
   }
 
   #replace({ content, key, refusalIfNew, timing: wanted }: Candidate, index: number): Change {
@@ -100,6 +115,7 @@ export class BatchDecision {
       this.holders.set(name, holderOf(lane, reservation));
     }
     this.awaited.add(lane, due);
+    this.#added.push(index);
     return [key, pack(timing as Timing, content)];
   }
 }

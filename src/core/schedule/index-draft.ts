@@ -128,6 +128,15 @@ function needsEntry(change: Change): boolean {
   return isRecordKey(change[0]) && !isFirstOfKey(change);
 }
 
+/** A record that has already ended must not wake its lane. */
+function earliestPending(records: readonly DraftRecord[]): DuePlace | undefined {
+  let first: DraftRecord | undefined;
+  for (const record of records) {
+    if (!record.hasEnded && (first === undefined || compareDue(record, first) < 0)) first = record;
+  }
+  return first && { dueMs: first.dueMs, offset: first.offset };
+}
+
 /**
  * A run of records is added in four calls: `missingEntries`, `load`, `add` or `endStaged` for each,
  * and `settle` with the holders of `missingHolders`.
@@ -142,8 +151,8 @@ export class IndexDraft {
   readonly #staged: IndexWrite[] = [];
   /** The steps that wait for their id's stored holder, until `settle`. */
   readonly #waiting = new Map<string, HolderStep[]>();
-  /** The lanes that have changed since `settle`, with the earliest new place of each. */
-  readonly #touched = new Map<LaneDraft, DuePlace | undefined>();
+  /** The lanes that have changed since `settle`, with the new records of each. */
+  readonly #touched = new Map<LaneDraft, DraftRecord[]>();
 
   /** `counts` must have the database's count of each lane that the draft has not changed. */
   constructor(counts: Counts, holds: number) {
@@ -232,7 +241,8 @@ export class IndexDraft {
     for (const [key, steps] of this.#waiting)
       this.#holders.set(key, steps.reduce(holderAfter, holders.get(key)));
     const lanes = new Map<string, LaneChange>();
-    for (const [{ count, name }, added] of this.#touched) lanes.set(name, { count, added });
+    for (const [{ count, name }, records] of this.#touched)
+      lanes.set(name, { count, added: earliestPending(records) });
     this.#waiting.clear();
     this.#touched.clear();
     return lanes;
@@ -273,12 +283,10 @@ export class IndexDraft {
 
   /** `isNewest`: a client has written the record, so no reservation of its id is newer. */
   #begin(record: DraftRecord, isNewest: boolean): Pending {
-    const { dueMs, offset, timing } = record;
+    const { dueMs, timing } = record;
     const lane = this.#touch(timing.lane);
     lane.add(record, countOf(timing));
-    const earliest = this.#touched.get(lane);
-    if (earliest === undefined || compareDue(record, earliest) < 0)
-      this.#touched.set(lane, { dueMs, offset });
+    this.#touched.get(lane)?.push(record);
     const { reservation, reservations } = timing;
     const release = reservation && this.#reserve(lane.name, reservation, isNewest);
     const releases = reservations?.map((each) => this.#reserve(lane.name, each, false));
@@ -337,7 +345,7 @@ export class IndexDraft {
       lane = this.#newLane(name);
       this.#lanes.set(name, lane);
     }
-    if (!this.#touched.has(lane)) this.#touched.set(lane, undefined);
+    if (!this.#touched.has(lane)) this.#touched.set(lane, []);
     return lane;
   }
 

@@ -142,6 +142,12 @@ export class LaneState {
     return dueMs < Math.min(unsentMs, this.#freeFrom.dueMs, this.#reading.dueMs);
   }
 
+  /** Whether a claim of records that are due now would follow all others, and needs no step before it. */
+  isIdle({ nowMs, target }: LaneView): boolean {
+    const isBusy = this.#claim === "unsent" || (this.#failure ?? this.#sweepFrom) !== undefined;
+    return !isBusy && this.hasProducer && target === "open" && this.#from.dueMs > nowMs;
+  }
+
   /** A client waits, so the next claim is not paced. Returns whether the next step may be earlier now. */
   onAwaited(): boolean {
     if (this.#failure !== undefined || this.#notBeforeMs === 0) return false;

@@ -13,6 +13,11 @@ export class Semaphore {
     this.#permits = permits;
   }
 
+  /** Whether `run` would start its task before it returns. */
+  get isFree(): boolean {
+    return this.#permits > 0;
+  }
+
   async run<Result>(task: () => Promise<Result>): Promise<Result> {
     if (this.#permits > 0) this.#permits--;
     else await new Promise<void>((start) => this.#enqueue({ start }));

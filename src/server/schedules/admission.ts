@@ -92,7 +92,9 @@ export class Admission {
     this.#options = options;
     // Ids that rise with time cost LevelDB less compaction.
     const time = Math.floor(options.now.latestMs).toString(36);
-    this.#idPrefix = `@${options.replica.partition}.${time}.${base64Url(ports.random.bytes(9))}.`;
+    // Node keeps a pool for random integers, but asks OpenSSL for each array of random bytes.
+    const unique = base64Url(new Uint8Array(9).map(() => ports.random.below(256)));
+    this.#idPrefix = `@${options.replica.partition}.${time}.${unique}.`;
     this.#spread = ports.random.below(2 ** 30);
   }
 

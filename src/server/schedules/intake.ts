@@ -168,6 +168,12 @@ export class Intake {
       onAppended: () => {
         write.state = "appended";
         stored.onAppended(decision.holders);
+        if (!write.awaited.isEmpty) {
+          const baseOffset = leader.log.logEndOffset - candidates.length;
+          this.#options
+            .scheduler()
+            ?.onAppended(decision.undelayed(candidates, baseOffset), baseOffset);
+        }
         if (lookups.holders.size + decision.duplicates.length === 0) return;
         this.#ports.meter.count(
           "ottla_deduplication_duplicates_total",

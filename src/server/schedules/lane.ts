@@ -85,10 +85,19 @@ export interface LaneHost {
   append(changes: readonly Change[]): Offset;
   committed(endOffset: Offset): Promise<void>;
   indexed(endOffset: Offset): Promise<void>;
+  /** Whether `inTurn` would start its work at once. */
+  hasTurn(target: BrokerId): boolean;
   inTurn<Result>(target: BrokerId, work: () => Promise<Result>): Promise<Result>;
   lane(name: string): Lane | undefined;
   lanes(): Iterable<Lane>;
   remove(lane: string): void;
+}
+
+/** What a step has appended. It has no claim if all its records have moved. */
+interface Claimed {
+  readonly claim: Packed<Claim> | undefined;
+  readonly dueTimes: readonly number[];
+  readonly endOffset: Offset;
 }
 
 export class Lane {
@@ -142,6 +151,25 @@ export class Lane {
     if (this.#state.onAdded(place)) this.#arm();
   }
 
+  /**
+   * An idle lane claims these records in the turn of their append, so both share one write. The index
+   * must have everything before them. Records that the lane leaves reach it through the index.
+   */
+  onAppended(records: readonly PendingRecord[]): void {
+    const host = this.#host;
+    const leader = this.#partition()?.leader ?? NONE;
+    const view = this.#view();
+    if (this.#isRunning || !host.hasTurn(leader) || !this.#state.isIdle(view)) return;
+    const due = new DueRecords(view.nowMs, this.#config().maxMessageBytes);
+    records.every((record) => due.offer(record));
+    const rivals = { writes: host.writes, indexOffset: host.index.offset, entries: undefined };
+    const { free } = due.take(rivals);
+    this.#timer?.cancel();
+    this.#start(() =>
+      host.inTurn(leader, () => this.#complete(this.#appendClaim(free, view.nowMs))),
+    );
+  }
+
   onMetadata(): void {
     if (this.#state.onMetadata(this.#view())) this.#arm();
   }
@@ -168,10 +196,7 @@ export class Lane {
     if (waitMs === Number.POSITIVE_INFINITY) return;
     this.#timer = this.#ports.timers.after(Math.min(Math.ceil(waitMs), LONGEST_SLEEP_MS), () => {
       if (this.#state.waitMs(this.#view()) > 0) this.#arm();
-      else
-        this.#run().catch((thrown: unknown) =>
-          this.#ports.fatal("a lane of schedules failed", thrown),
-        );
+      else this.#start(() => this.#step());
     });
   }
 
@@ -207,11 +232,17 @@ export class Lane {
     };
   }
 
-  async #run(): Promise<void> {
+  #start(step: () => Promise<"ended" | undefined>): void {
+    this.#run(step).catch((thrown: unknown) =>
+      this.#ports.fatal("a lane of schedules failed", thrown),
+    );
+  }
+
+  async #run(step: () => Promise<"ended" | undefined>): Promise<void> {
     assert(!this.#isRunning, "a lane runs one step at a time");
     this.#isRunning = true;
     try {
-      if ((await this.#step()) === "ended" && this.#state.isEmpty) {
+      if ((await step()) === "ended" && this.#state.isEmpty) {
         this.#host.remove(this.name);
         return;
       }
@@ -308,7 +339,12 @@ export class Lane {
     const host = this.#host;
     if (!this.#state.hasProducer) this.#state.onProducerId(await host.broker.newProducerId());
     const nowMs = host.broker.now().earliestMs;
-    const claimed = await this.#take(nowMs, (records) => this.#appendClaim(records, nowMs));
+    await this.#complete(await this.#take(nowMs, (records) => this.#appendClaim(records, nowMs)));
+  }
+
+  /** Sends the claim once it is committed. */
+  async #complete(claimed: Claimed | undefined): Promise<undefined> {
+    const host = this.#host;
     if (claimed === undefined) return;
     try {
       await host.committed(claimed.endOffset);
@@ -328,7 +364,7 @@ export class Lane {
     }
   }
 
-  #appendClaim(records: readonly PendingRecord[], nowMs: number) {
+  #appendClaim(records: readonly PendingRecord[], nowMs: number): Claimed | undefined {
     if (records.length === 0) return undefined;
     assert(this.#state.claim !== "unsent", "a new claim never replaces an unsent one");
     const { calendar } = this.#ports;

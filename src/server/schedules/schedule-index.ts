@@ -46,6 +46,7 @@ import type { Ports } from "../../ports/ports.ts";
 import { Condition } from "../concurrency/condition.ts";
 import type { PartitionLog } from "../storage/log-api.ts";
 import { IndexStore } from "./index-store.ts";
+import { StoredIds } from "./stored-ids.ts";
 
 export interface IndexOptions {
   readonly path: string;
@@ -81,6 +82,11 @@ export class ScheduleIndex {
   readonly #progress: Condition;
   readonly #opening: Promise<void>;
   readonly #resetsCount: number;
+  readonly #ids = new StoredIds({
+    store: { scan: (range, visit) => this.#opened.scan(range, visit) },
+    count: () =>
+      [...this.#counts.values(), ...this.#expiringCounts.values()].reduce((a, b) => a + b, 0),
+  });
   #store: IndexStore | undefined;
   #position = START;
   #draft = this.#newDraft();
@@ -162,6 +168,11 @@ export class ScheduleIndex {
     return this.heads<Entry>(keys);
   }
 
+  /** The holders of deduplication ids, by key. The index must be open. */
+  holders(keys: readonly string[]): Promise<Map<string, Holder>> {
+    return this.heads<Holder>(keys.filter((key) => this.#draft.has(key) || this.#ids.mayHave(key)));
+  }
+
   /** Like `head`, in one read for all keys. */
   async heads<Head>(keys: readonly string[]): Promise<Map<string, Head>> {
     const heads = new Map<string, Head>();
@@ -227,6 +238,7 @@ export class ScheduleIndex {
   /** Never rejects. A damaged index is deleted. */
   async close(): Promise<void> {
     this.#closed = true;
+    this.#ids.close();
     this.#progress.onChange();
     await this.#opening;
     await this.#store?.close().catch(() => undefined);
@@ -409,6 +421,7 @@ export class ScheduleIndex {
       if (turns.isSpent) await turns.next("large");
     }
     await store.write(operations);
+    this.#ids.onWritten(operations);
     this.#draft = this.#newDraft();
     this.#draftBytes = 0;
     this.#draftTimes = undefined;

@@ -15,6 +15,7 @@ import {
   bindingKey,
   type Change,
   laneTarget,
+  type PendingRecord,
   pack,
   recordKey,
 } from "../../core/schedule/records.ts";
@@ -149,6 +150,17 @@ export class Scheduler implements LaneHost, LeaderListener {
   async indexed(endOffset: Offset): Promise<void> {
     while (!this.closed && !(await this.index.reach(endOffset, WAIT_MS)));
     if (this.closed) throw this.#gone();
+  }
+
+  /** Offers the records of a client's batch to their lanes, unless earlier records are not indexed yet. */
+  onAppended(records: readonly PendingRecord[], baseOffset: Offset): void {
+    if (this.closed || this.index.offset < baseOffset) return;
+    for (const [lane, own] of Map.groupBy(records, ({ timing }) => timing.lane))
+      this.#lanes.get(lane)?.onAppended(own);
+  }
+
+  hasTurn(target: BrokerId): boolean {
+    return this.#sends.get(target)?.isFree ?? true;
   }
 
   inTurn<Result>(target: BrokerId, work: () => Promise<Result>): Promise<Result> {

@@ -96,7 +96,7 @@ export class StoredState {
     return await this.#read(offset, deadlineMs, async (index) => {
       recent.forget(index.offset);
       const keys = [...wanted.keys()];
-      const holders = await index.heads<Holder>(keys.filter((key) => !recent.get(key)));
+      const holders = await index.holders(keys.filter((key) => !recent.get(key)));
       for (const key of keys) {
         const holder = recent.get(key);
         if (holder !== undefined) holders.set(key, holder);
@@ -115,6 +115,7 @@ export class StoredState {
     found: Map<string, Found>,
     wanted: Wanted,
   ): Promise<Map<string, Found>> {
+    if (found.size === 0) return found;
     const home = this.#options.leader.name.topicId;
     const lanes = new Set([...found.values()].map(({ lane }) => lane));
     const image = this.#options.image();

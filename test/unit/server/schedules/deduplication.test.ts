@@ -8,6 +8,7 @@ import type { ProduceOne } from "../../../../src/server/operations/produce/produ
 import { Admission } from "../../../../src/server/schedules/admission.ts";
 import { IndexStore } from "../../../../src/server/schedules/index-store.ts";
 import { ScheduleIndex } from "../../../../src/server/schedules/schedule-index.ts";
+import { Journal } from "../../../../src/server/storage/journal/journal.ts";
 import { aclOf, GuardedBroker } from "../access/guard/guard-fixture.ts";
 
 const partition = partitionOfDeduplication("mine", 3);
@@ -110,7 +111,7 @@ test("a batch behind a stuck lookup times out, and is not stored afterwards", as
   expect(await outcome(request("g"))).toBe("stored");
 });
 
-test("a send without a delay reads the index's database once, and its value is never written there", async () => {
+test("a send without a delay does not read the index's database, and its value is never written there", async () => {
   await broker.sleep(10_000);
   const calls = (["getMany", "get", "scan"] as const).map((name) =>
     vi.spyOn(IndexStore.prototype, name),
@@ -120,10 +121,24 @@ test("a send without a delay reads the index's database once, and its value is n
     for (const spy of [...calls, writes]) spy.mockRestore();
   });
   for (const id of ["j", "k", "l"]) expect(await outcome(request(id))).toBe("stored");
-  expect([...calls, writes].map(({ mock }) => mock.calls.length)).toEqual([3, 0, 0, 0]);
+  expect([...calls, writes].map(({ mock }) => mock.calls.length)).toEqual([0, 0, 0, 0]);
   await broker.sleep(3_000);
   const keys = writes.mock.calls.flatMap(([all]) => all.map(({ key }) => text(key)));
   expect(keys.filter((key) => /^[ru]mine /.test(key))).toEqual(["umine j", "umine k", "umine l"]);
+});
+
+test("an awaited send takes two writes to the journal, and its lane does not read the index", async () => {
+  await broker.sleep(10_000);
+  expect(await outcome(request("m"))).toBe("stored");
+  const appends = vi.spyOn(Journal.prototype, "append");
+  const scans = vi.spyOn(ScheduleIndex.prototype, "scan");
+  onTestFinished(() => {
+    for (const spy of [appends, scans]) spy.mockRestore();
+  });
+  for (const id of ["n", "o"]) expect(await outcome(request(id))).toBe("stored");
+  // The record with its claim, and then the target's batch.
+  expect(appends.mock.calls.map(([, , batches]) => batches.length)).toEqual([2, 1, 2, 1]);
+  expect(scans).not.toHaveBeenCalled();
 });
 
 test("only a delayed record moves with its key when partitions are added", async () => {

@@ -62,6 +62,24 @@ describe("a lane", () => {
     expect(lane.beginStep(at(5_000, { target: "missing" }))).toBe("drop");
   });
 
+  test("claims ahead of the index only if nothing else comes first", () => {
+    const lane = laneOf();
+    expect(lane.isIdle(at(10))).toBe(false);
+    lane.onProducerId(7);
+    lane.onAdded(place(20));
+    expect([10, 20].map((nowMs) => lane.isIdle(at(nowMs)))).toEqual([true, false]);
+    expect(lane.isIdle(at(10, { target: "blocked" }))).toBe(false);
+    lane.onClaimed(lane.newClaim(1, 10));
+    expect(lane.isIdle(at(10))).toBe(false);
+    lane.onSent(10);
+    expect(lane.isIdle(at(10))).toBe(true);
+    lane.onStepFailed(10, "the target refuses");
+    expect(lane.isIdle(at(10))).toBe(false);
+    lane.onStepDone();
+    lane.onMetadata(at(10, { partitionsCount: 2 }));
+    expect(lane.isIdle(at(10))).toBe(false);
+  });
+
   test("clears a delivered claim after a second without work, and then sleeps until a record is due", () => {
     const lane = laneOf({ hasClaim: true });
     lane.onSent(0);

@@ -212,6 +212,60 @@ const ordered = appScenario(
   },
 );
 
+const early = appScenario(
+  "deduplication-early-claim",
+  "a record that is claimed with its append overtakes no earlier record, and is delivered once",
+  async (script, app) => {
+    const other = new App(script, "other");
+    const undelayed = (value: string) => ({ value, deduplication: { id: value, ttlMs: HOUR_MS } });
+    await app.done(app.send(["a"]));
+    await other.done(other.send(["b"]));
+
+    // The first batch has a delay, so it waits for the index, which waits for the commit.
+    script.pause(SUCCESSOR);
+    const first = app.producer.sendBatch(TARGET, [
+      undelayed("c"),
+      { ...undelayed("late"), delayMs: 1_000 },
+    ]);
+    await script.wait(50);
+    const second = other.send(["d"]);
+    await script.wait(50);
+    script.resume(SUCCESSOR);
+    await app.done(Promise.all([first, second]));
+    await script.wait(1_500);
+
+    const deliverAt = app.process.ports.clock.wallMs() - HOUR_MS;
+    const past = { ...undelayed("overdue"), deliverAt };
+    await app.done(app.producer.sendBatch(TARGET, [undelayed("e"), past]));
+    await script.wait(100);
+
+    // The successor has the record and its claim, but the leader never learns that.
+    script.mute([SUCCESSOR], [SCHEDULER]);
+    const unanswered = app.send(["f"]);
+    await script.wait(100);
+    script.kill(SCHEDULER);
+    await app.expectDuplicates(unanswered, []);
+    await expectValues(script, ["a", "b", "c", "d", "late", "overdue", "e", "f"]);
+  },
+);
+
+const filtered = appScenario(
+  "deduplication-stored-ids",
+  "an id that only the index's database has is found by its leader, and by the next one",
+  async (script, app) => {
+    await app.done(app.send(["a 1", "b 1"]));
+    await script.wait(3_000);
+    await app.expectDuplicates(app.send(["a 2"]), ["a 2"]);
+    await script.wait(3_000);
+    script.kill(SCHEDULER);
+    for (const value of ["a 3", "b 2"]) {
+      await app.expectDuplicates(app.send([value]), [value]);
+      await script.wait(200);
+    }
+    await expectValues(script, ["a 1", "b 1"]);
+  },
+);
+
 const expiry = appScenario(
   "deduplication-expiry",
   "an expired id leaves the index and the log, and a live one outlasts compaction and a lost disk",
@@ -357,6 +411,8 @@ export const DEDUPLICATION_SCENARIOS: readonly Scenario[] = [
   uncommitted,
   retried,
   ordered,
+  early,
+  filtered,
   expiry,
   restored,
   overdue,

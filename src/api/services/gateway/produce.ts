@@ -1,17 +1,13 @@
 /** Writes plain records through the gateway, independent of the client's protocol. */
 
-import type {
-  Deduplication,
-  Producer,
-  RecordMetadata,
-  ScheduleFields,
-} from "../../../client/index.ts";
+import type { Deduplication, ScheduleFields } from "../../../client/index.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
-import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
 import type { Acks, Gateway } from "./gateway.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
 import { naming, type UnbatchedRecord } from "./record-refusal.ts";
+import { type Result, SendResults } from "./send-results.ts";
 
 export interface PlainRecord extends UnbatchedRecord {
   readonly partition?: number | undefined;
@@ -29,8 +25,6 @@ export interface ProduceRequest {
   readonly onQueued?: () => void;
 }
 
-type Result = RecordMetadata | OttlaError;
-
 /**
  * Returns each record's place or error, in the order of the request. A record that its topic refuses
  * fails alone. If it rejects, as for an unknown topic or partition, nothing was written.
@@ -43,36 +37,31 @@ export async function produceRecords(
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
   const refusalOf = gateway.recordCheck(caller, topic);
-  const send = (
-    producer: Producer,
-    plain: PlainRecord,
-    index: number,
-  ): Result | Promise<Result> => {
+  const send = (sends: SendResults, plain: PlainRecord, index: number): void => {
     const { deduplication, headers, key, partition: given, timestamp, value } = plain;
     const isScheduled = schedule !== undefined || deduplication !== undefined;
     // A scheduled record gets the time of its delivery.
     const refusal = refusalOf(isScheduled ? { headers, key, value } : plain, index);
-    if (refusal !== undefined) return records.length === 1 ? naming(refusal, "") : refusal;
+    if (refusal !== undefined) {
+      sends.add(records.length === 1 ? naming(refusal, "") : refusal);
+      return;
+    }
     // The shared producer may not know yet of partitions that were just added. The scheduler
     // chooses for its own records, so that they follow their keys.
     const partition =
       given ?? (key === null || isScheduled ? undefined : partitionOfKey(key, count));
     const record = { topic, key, value, headers, timestamp, partition };
-    return producer.send(isScheduled ? { deduplication, ...record, ...schedule } : record);
+    sends.send(isScheduled ? { deduplication, ...record, ...schedule } : record);
   };
   const { turns } = gateway.ports;
   return await gateway.withProducer(caller, acks, async (producer) => {
     const couldOvertake = overtakingCheck(records);
-    // Sends are watched in groups, which costs less than a promise for each. A group ends before every wait.
-    const groups: Promise<readonly Result[]>[] = [];
-    const sends: (Result | Promise<Result>)[] = [];
-    const endGroup = () => groups.push(resultsOf(sends.splice(0)));
-    const results: Result[] = [];
+    const sends = new SendResults(producer);
+    let settledCount = 0;
     const settle = async (): Promise<Result | undefined> => {
-      const from = results.length;
-      endGroup();
-      for (const group of groups.splice(0)) for (const result of await group) results.push(result);
-      return results.slice(from).find(endsRequest);
+      const added = (await sends.settled()).slice(settledCount);
+      settledCount += added.length;
+      return added.find(endsRequest);
     };
     let failure: Result | undefined;
     for (let index = 0; index < records.length; index++) {
@@ -80,29 +69,13 @@ export async function produceRecords(
       // The first record tells whether the key is that of another request.
       const needsFirst = index === 1 && record.deduplication?.fingerprint !== undefined;
       if (failure === undefined && (couldOvertake(record) || needsFirst)) failure = await settle();
-      sends.push(failure ?? send(producer, record, index));
-      if (!turns.isSpent) continue;
-      endGroup();
-      await turns.next("large");
+      if (failure === undefined) send(sends, record, index);
+      else sends.add(failure);
+      if (turns.isSpent) await turns.next("large");
     }
     onQueued?.();
-    await settle();
-    return results;
+    return await sends.settled();
   });
-}
-
-/** Never rejects. */
-async function resultsOf(sends: readonly (Result | Promise<Result>)[]): Promise<readonly Result[]> {
-  const results = await Promise.all(sends).catch(() =>
-    Promise.all(sends.map((each) => Promise.resolve(each).catch(toOttlaError))),
-  );
-  return results.map(unlessConflict);
-}
-
-function unlessConflict(sent: Result): Result {
-  if (sent instanceof OttlaError || sent.conflict !== true) return sent;
-  const message = "an earlier request with other records had this Idempotency-Key";
-  return new OttlaError("DEDUPLICATION_CONFLICT", message);
 }
 
 /** A record that timed out may still arrive, so the rest is not sent. */

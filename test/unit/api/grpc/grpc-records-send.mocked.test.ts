@@ -3,7 +3,13 @@ import { expect, test, vi } from "vitest";
 import type { RecordsCall } from "../../../../src/api/grpc/records/call.ts";
 import { RECORDS_LIMITS } from "../../../../src/api/grpc/records/limits.ts";
 import { SendMemory, serveSend, serveSendStream } from "../../../../src/api/grpc/records/send.ts";
+import { type Batch, settlementOf } from "../../../../src/client/producer/send-jobs.ts";
 import { ottla } from "../../../../src/gen/ottla.js";
+
+// The gateway sends through this function, which takes only a real producer.
+vi.mock("../../../../src/client/producer/producer.ts", () => ({
+  sendWith: (producer, _record, acknowledge) => acknowledge(producer.append(), 0),
+}));
 
 const REQUEST = Buffer.from(
   ottla.v1.SendRequest.encode({
@@ -16,7 +22,13 @@ const FITTING_COUNT = RECORDS_LIMITS.sendingBytes / RECORDS_LIMITS.sendBytes;
 test("at the memory limit Send is refused and SendStream waits, and every share is returned", async () => {
   const memory = new SendMemory();
   const writes: (() => void)[] = [];
-  const producer = { send: () => new Promise((resolve) => writes.push(() => resolve({}))) };
+  const append = (): Batch => {
+    const queue = { topic: "t", partition: 0 };
+    const batch = { queue, recordsCount: 1, offsetOf: () => 0, timestampOf: () => 0 } as never;
+    writes.push(() => settlementOf(batch).settle());
+    return batch;
+  };
+  const producer = { append };
   const gateway = {
     ports: { turns: { isSpent: false } },
     topic: async () => ({ partitions: [{}] }),

@@ -26,7 +26,9 @@ export class BatchPrinter {
   /** One call at a time. */
   async print(records: readonly PrintableRecord[]): Promise<void> {
     const output = this.#output;
-    for (const record of records) {
+    // In an async function, `for...of` allocates for each item.
+    for (let at = 0; at < records.length; at++) {
+      const record = records[at] as PrintableRecord;
       const earlierBytes = output.length;
       this.#format(record, output);
       if (earlierBytes > 0 && output.length > SLICE_BYTES) {

@@ -37,6 +37,7 @@ import {
 } from "./positions.ts";
 import { compileFormat, type RecordFormat, TOKENS_HELP } from "./record-format.ts";
 import { recordToJsonText } from "./record-json.ts";
+import { freeSpentBuffers } from "./spent-buffers.ts";
 import { StopOffsets } from "./stop-offsets.ts";
 import { terminalJson } from "./terminal-text.ts";
 
@@ -423,6 +424,7 @@ async function pump(consumer: Consumer, pumping: Pumping): Promise<void> {
       const printed = (await search?.select(passed, left)) ?? passed.slice(0, left);
       await printer.print(decoder === undefined ? printed : await decoder.decode(printed));
       left -= printed.length;
+      freeSpentBuffers();
       if (left === 0) {
         const offset = (printed.at(-1)?.offset ?? 0) + 1;
         if (options.group !== undefined) await consumer.commit([{ topic, partition, offset }]);

@@ -63,6 +63,9 @@ export class JsonRecordError extends Error {
 
 const FIELDS = ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
 const HTTP_FIELDS = ["keyEncoding", "valueEncoding", "sizeBytes", "decodedKey", "decodedValue"];
+const ENCODINGS: readonly unknown[] = [undefined, "text", "base64", "json"];
+/** Keeps a byte order mark, which is not JSON. */
+const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const LIST_START_BYTES = 32;
 const SHOWN_CHARACTERS = 60;
 const PARTITION_MAX = 2_147_483_647;
@@ -91,12 +94,6 @@ export function recordFromJson(line: Uint8Array): JsonRecord {
   if (!isObject(json)) throw invalid("the line", json, "one JSON object");
   const object = withOwnFields(json);
   checkFields(object);
-  const payload = (field: string, given: unknown, encoding: unknown): Uint8Array | null => {
-    const isJson = encoding === undefined ? isJsonValue(given) : encoding === "json";
-    // The text is cut out of the line, because `JSON.parse` rounds numbers and reorders keys.
-    const written = isJson && given !== null ? memberOf(partsOf(text), field) : undefined;
-    return written === undefined ? bytesOf(field, given, encoding) : Buffer.from(written);
-  };
   const {
     headers,
     key = null,
@@ -108,8 +105,8 @@ export function recordFromJson(line: Uint8Array): JsonRecord {
     valueEncoding,
   } = object;
   return {
-    key: payload("key", key, keyEncoding),
-    value: payload("value", value, valueEncoding),
+    key: payloadOf(text, "key", key, keyEncoding),
+    value: payloadOf(text, "value", value, valueEncoding),
     headers: headersOf(headers ?? []),
     // A record without a timestamp is printed with -1.
     timestamp:
@@ -121,8 +118,20 @@ export function recordFromJson(line: Uint8Array): JsonRecord {
   };
 }
 
+function payloadOf(
+  line: string,
+  field: string,
+  json: unknown,
+  encoding: unknown,
+): Uint8Array | null {
+  const isJson = encoding === undefined ? isJsonValue(json) : encoding === "json";
+  // The text is cut out of the line, because `JSON.parse` rounds numbers and reorders keys.
+  const written = isJson && json !== null ? memberOf(partsOf(line), field) : undefined;
+  return written === undefined ? bytesOf(field, json, encoding) : Buffer.from(written);
+}
+
 function checkFields(object: Readonly<Record<string, unknown>>): void {
-  for (const name of Object.keys(object)) {
+  for (const name in object) {
     if (FIELDS.includes(name)) continue;
     const [, field, kind] = /^(key|value)(Schema|Error)$/.exec(name) ?? [];
     // The HTTP API prints the stored bytes beside what it has decoded, and names their encoding.
@@ -142,8 +151,12 @@ function checkFields(object: Readonly<Record<string, unknown>>): void {
 }
 
 function parse(line: Uint8Array): { readonly json: unknown; readonly text: string } {
-  const text = textOf(line);
-  if (text === undefined) throw new JsonRecordError("not valid UTF-8; save the file as UTF-8");
+  let text: string;
+  try {
+    text = UTF8.decode(line);
+  } catch {
+    throw new JsonRecordError("not valid UTF-8; save the file as UTF-8");
+  }
   try {
     return { json: JSON.parse(text), text };
   } catch (thrown) {
@@ -160,7 +173,7 @@ function isJsonValue(json: unknown): boolean {
 
 function bytesOf(field: string, json: unknown, encoding: unknown): Uint8Array | null {
   if (json === null) return null;
-  if (![undefined, "text", "base64", "json"].includes(encoding as string)) {
+  if (!ENCODINGS.includes(encoding)) {
     throw invalid(`the encoding of ${field}`, encoding, "text, base64 or json");
   }
   if (typeof json === "string") {

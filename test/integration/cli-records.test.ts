@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { registerProduce } from "../../src/cli/records/produce.ts";
 import { Admin, OttlaError, Producer } from "../../src/client/index.ts";
+import { partitionOfKey } from "../../src/core/base/murmur2.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla, spawnCommand } from "../support/cli.ts";
@@ -93,6 +94,32 @@ describe("produce", () => {
     expect(piped.stderr).toContain("several topics (a and b) are merged into replayed");
     expect(piped.stderr).toContain("line 3 is for partition 2");
     expect(JSON.parse(piped.stdout)).toMatchObject({ acknowledged: 2, failed: 1 });
+  });
+
+  it("warns once if a replayed record may not reach the partition that it names", async () => {
+    await run("topic create placed --partitions 3");
+    await run("topic create single --partitions 1");
+    const own = partitionOfKey("k", 3);
+    const other = (own + 1) % 3;
+    const line = (key, partition) => `${JSON.stringify({ partition, key, value: "v" })}\n`;
+    const moved = line("k", own) + line("k", other) + line("k", other);
+    await writeFile(join(directory, "moved.jsonl"), moved);
+    const { code, stderr } = await attempt("produce placed moved.jsonl --input json");
+    expect([code, stderr.trim().split("\n").length]).toEqual([0, 1]);
+    expect(stderr).toContain(
+      `warning: moved.jsonl line 2 is from partition ${other}, but goes to partition ${own} of placed`,
+    );
+    await run("produce placed moved.jsonl --input json --no-keep-partitions");
+    expect(await run("consume placed --from beginning -e -f %p")).toBe(String(own).repeat(6));
+
+    const warning = async (topic, input) =>
+      (await attempt(`produce ${topic} --input json`, input)).stderr;
+    expect(await warning("placed", line(null, 1))).toContain("has no key, so it may go to any");
+    expect(await warning("single", line("k", 1))).toContain("goes to partition 0 of single");
+    expect(await warning("not-yet", line("k", 0))).toContain("which may be another");
+    await run("produce placed --input json", line("k", own) + line(null, undefined));
+    await run("produce single --input json", line(null, 0));
+    await run("produce placed --input json --partition 0", moved);
   });
 
   it("writes records up to the topic's limit, and the others in order around a larger one", async () => {

@@ -41,6 +41,8 @@ export type Parsed =
       readonly type: "record";
       readonly record: InputRecord;
       readonly sourceTopic?: string | undefined;
+      /** The partition that the line names, whether or not the record keeps it. */
+      readonly sourcePartition?: number | undefined;
     }
   | { readonly type: "invalid"; readonly reason: string }
   /** `couldBeRecord`: `--keep-blank-lines` would have written the line. */
@@ -68,8 +70,11 @@ export function recordReader(options: InputOptions): RecordReader {
     refuse("--raw", options.raw);
     return { split: textLinesOf, parse: (line) => parseJson(line, options) };
   }
-  if (options.keepPartitions === true)
-    throw new UsageError("--keep-partitions requires --input json");
+  if (options.keepPartitions !== undefined) {
+    throw new UsageError(
+      `--${options.keepPartitions ? "" : "no-"}keep-partitions requires --input json`,
+    );
+  }
   const split = input === "whole" ? wholeOf : options.raw === true ? linesOf : textLinesOf;
   return { split, parse: lineParser(options) };
 }
@@ -108,7 +113,12 @@ function parseJson(line: Uint8Array, options: InputOptions): Parsed {
     const partition = keepPartitions === true ? given.partition : options.partition;
     const headers = added === undefined ? given.headers : [...given.headers, ...added];
     const record = { key, value, headers, timestamp, partition };
-    return { type: "record", record, sourceTopic: sourceTopic || undefined };
+    return {
+      type: "record",
+      record,
+      sourceTopic: sourceTopic || undefined,
+      sourcePartition: given.partition,
+    };
   } catch (thrown) {
     if (thrown instanceof JsonRecordError) return { type: "invalid", reason: thrown.message };
     throw thrown;
@@ -116,7 +126,9 @@ function parseJson(line: Uint8Array, options: InputOptions): Parsed {
 }
 
 function isBlank(line: Uint8Array): boolean {
-  return line.every((byte) => byte === 0x20 || byte === 0x09);
+  let at = 0;
+  while (at < line.length && (line[at] === 0x20 || line[at] === 0x09)) at++;
+  return at === line.length;
 }
 
 async function* wholeOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly Uint8Array[]> {

@@ -45,8 +45,10 @@ import {
   recordReader,
   STANDARD_INPUT,
 } from "./produce-input.ts";
+import { placementWarning, type Target } from "./produce-placement.ts";
 import { ProduceProgress } from "./produce-progress.ts";
 import { recordLines } from "./record-json.ts";
+import { freeSpentBuffers } from "./spent-buffers.ts";
 
 interface Options
   extends ClusterOptions,
@@ -81,6 +83,8 @@ const DELIVERY_TIMEOUT_MS = 120_000;
  * Longer than a failover, but short enough to print the summary before `docker stop` kills the process.
  */
 const STOP_WAIT_MS = 8_000;
+/** A lookup that only decides about a warning. It ends before `STOP_WAIT_MS`. */
+const LOOKUP_WAIT_MS = 3_000;
 const FAILURES_SHOWN = 100;
 
 export function registerProduce(program: Command): void {
@@ -131,6 +135,12 @@ export function registerProduce(program: Command): void {
         new Option(
           "--keep-partitions",
           "with --input json, write each record to the partition that it names",
+        ).conflicts("partition"),
+      )
+      .addOption(
+        new Option(
+          "--no-keep-partitions",
+          "with --input json, place records by key (the default), and do not warn if one names another partition",
         ).conflicts("partition"),
       )
       .addOption(
@@ -248,6 +258,9 @@ class ProduceRun {
   #sent = 0;
   #skipped = 0;
   #partitionsCount = Number.POSITIVE_INFINITY;
+  /** Whether to warn of the next record that may not reach the partition that it names. */
+  #watchesPlacement: boolean;
+  #target: Target | undefined;
   /** The first two topics that the input names. */
   readonly #sources = new Set<string>();
   /** The kinds of error that were reported with `--acks 0`. */
@@ -265,6 +278,7 @@ class ProduceRun {
     this.#sends = new CountedSends(producer, (error, tag) => this.#onFailed(error, tag));
     this.#topic = topic;
     this.#options = options;
+    this.#watchesPlacement = (options.keepPartitions ?? options.partition) === undefined;
     const timing = timingOf(options);
     this.#timing = Object.values(timing).some((each) => each !== undefined) ? timing : undefined;
     this.#progress = ProduceProgress.onTerminal(
@@ -339,10 +353,13 @@ class ProduceRun {
           const listed = this.#options.input === "json" ? recordLines(piece) : undefined;
           for (let index = 0; index < (listed?.length ?? 1); index++) {
             if (this.#mustWait()) await this.#wait();
+            const parsed = reader.parse(listed?.[index] ?? piece);
+            if (this.#needsTarget(parsed)) await this.#lookUpTarget();
             if (this.#stopped) return this.#unsent(file, line + 1);
-            this.#take(reader.parse(listed?.[index] ?? piece), file, line + 1);
+            this.#take(parsed, file, line + 1);
           }
         }
+        freeSpentBuffers();
       }
       if (line === 0 && file !== STANDARD_INPUT) this.#note(`${printable(file)} is empty`);
     } catch (thrown) {
@@ -403,11 +420,37 @@ class ProduceRun {
   #take(parsed: Parsed, file: string, line: number): void {
     if (parsed.type === "record") {
       this.#noticeSource(parsed.sourceTopic, file, line);
+      if (this.#watchesPlacement) this.#noticePlacement(parsed, file, line);
       this.#send(parsed.record, file, line);
     } else if (parsed.type === "invalid")
       this.#fails(`${this.#place(file, line)}: ${parsed.reason}`);
     else if (parsed.couldBeRecord) this.#skipped++;
     if (parsed.type === "record" || parsed.type === "invalid") this.#position++;
+  }
+
+  #needsTarget(parsed: Parsed): boolean {
+    if (!this.#watchesPlacement || this.#target !== undefined || this.#stopped) return false;
+    return parsed.type === "record" && parsed.sourcePartition !== undefined;
+  }
+
+  /** If the lookup fails, the command warns. The sends wait for the cluster, and report their own errors. */
+  async #lookUpTarget(): Promise<void> {
+    const timeoutMs = Math.min(LOOKUP_WAIT_MS, this.#options.timeoutMs);
+    const found = partitionsCountOf(this.#topic, { ...this.#options, timeoutMs });
+    const partitionsCount = await found.catch(() => Number.POSITIVE_INFINITY);
+    this.#target = { topic: this.#topic, partitionsCount };
+  }
+
+  #noticePlacement(
+    { record, sourcePartition }: Parsed & { readonly type: "record" },
+    file: string,
+    line: number,
+  ): void {
+    if (sourcePartition === undefined || this.#target === undefined) return;
+    const warning = placementWarning(record, sourcePartition, this.#target);
+    if (warning === undefined) return;
+    this.#watchesPlacement = false;
+    this.#note(`warning: ${this.#place(file, line)} ${warning}`);
   }
 
   #noticeSource(topic: string | undefined, file: string, line: number): void {

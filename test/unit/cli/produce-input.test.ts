@@ -159,5 +159,6 @@ describe("JSON", () => {
   it("refuses options that it would ignore", () => {
     expect(() => recordReader({ input: "json", key: "k" })).toThrow(/--key cannot be used/);
     expect(() => recordReader({ input: "lines", keepPartitions: true })).toThrow(/--input json/);
+    expect(() => recordReader({ input: "lines", keepPartitions: false })).toThrow(/--no-keep/);
   });
 });

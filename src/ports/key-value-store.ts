@@ -53,6 +53,8 @@ export interface NextOptions {
    * the end, which saves reading that value. Default false.
    */
   readonly mayStop?: boolean;
+  /** The caller has no use for values of 4 KiB or more. The store may return them empty. Default false. */
+  readonly omitsLarge?: boolean;
   /** The store may read values into these buffers. It does not touch them after the call. */
   readonly allocate?: Allocate | undefined;
 }

@@ -185,6 +185,16 @@ test("an iterator leaves a large value that exceeds its limit for the next call"
   await store.close();
 });
 
+test("an iterator omits only the large values, if its caller has no use for them", async () => {
+  const store = await levelStores.open(fresh(), { appendOnly: true });
+  await store.write([put(1), put(2, 8), put(3), put(4, 4_000)], { sync: true });
+  const iterator = store.iterate({});
+  const entries = await iterator.next(10, 5_000, { omitsLarge: true });
+  expect(entries.map(({ value }) => value.length)).toEqual([0, 8, 0, 4_000]);
+  await iterator.close();
+  await store.close();
+});
+
 test("a run of values that the file lost while open ends where the file does", async () => {
   const path = fresh();
   const store = await levelStores.open(path, { appendOnly: true });

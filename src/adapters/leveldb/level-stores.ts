@@ -41,7 +41,7 @@ import { LevelRecovery, numbersOf } from "./level-recovery.ts";
 import { keepUp } from "./level-upkeep.ts";
 import { type Opening, RotatingStore } from "./rotating-store.ts";
 import { mergeTables } from "./table-merge.ts";
-import { isPointer, pointedBytes, ValueFile } from "./value-file.ts";
+import { EXTERNAL_VALUE_BYTES, isPointer, pointedBytes, ValueFile } from "./value-file.ts";
 import { INDEX_ENTRIES_COUNT, indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -427,7 +427,10 @@ class LevelEntryIterator implements EntryIterator {
         if ((await this.#readAhead(limit - out.length)) === 0) break;
         continue;
       }
-      const [key, stored] = this.#ahead[this.#from] as [Uint8Array, Uint8Array];
+      const [key, held] = this.#ahead[this.#from] as [Uint8Array, Uint8Array];
+      const isOmitted =
+        options.omitsLarge && isPointer(held) && pointedBytes(held) >= EXTERNAL_VALUE_BYTES;
+      const stored = isOmitted ? EMPTY_BYTES : held;
       if (isPointer(stored)) {
         const size = pointedBytes(stored);
         // A value that exceeds the limit is left for the next call, which may never come.

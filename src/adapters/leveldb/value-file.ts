@@ -20,7 +20,7 @@ import { after, writeAll } from "../disk/write-all.ts";
 
 export const VALUES_NAME = "values";
 /** Values of at least this size go to the value file. A smaller one is not worth a second sync. */
-const EXTERNAL_VALUE_BYTES = 4 * 1024;
+export const EXTERNAL_VALUE_BYTES = 4 * 1024;
 /** A pointer is these arbitrary bytes, followed by the value's position and length. */
 const MARK = Uint8Array.of(0x93, 0x1f, 0xc5, 0x7a, 0xe8, 0x0b, 0x5d, 0xb6);
 const OFFSET_AT = 8;

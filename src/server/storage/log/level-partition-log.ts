@@ -84,6 +84,7 @@ export class LevelPartitionLog implements PartitionLog {
     this.#reads = reads;
     this.#times = new TimeLookup({
       ports: context.ports,
+      indexes: shared.timeIndexes,
       search: (segment, work) => reads.search(segment, work),
       segments: () => state.layout.segments,
       logStartOffset: () => state.logStartOffset,

@@ -16,6 +16,7 @@ import type { CheckedBatches } from "./read/checked-batches.ts";
 import type { ReadAhead } from "./read/read-ahead.ts";
 import type { SegmentIndexes } from "./read/segment-indexes.ts";
 import type { TailBudget } from "./read/tail-cache.ts";
+import type { TimeIndexes } from "./read/time-index.ts";
 
 export type LogPorts = Pick<
   Ports,
@@ -78,6 +79,7 @@ export interface SharedResources {
   readonly readAhead: ReadAhead;
   readonly indexes: SegmentIndexes;
   readonly checked: CheckedBatches;
+  readonly timeIndexes: TimeIndexes;
   /** Called when a log is configured for compaction. */
   readonly onCompacted: () => void;
   /** Called with the size of each batch that is appended. */

@@ -39,6 +39,7 @@ import { ReadAhead } from "../log/read/read-ahead.ts";
 import { ReadPace } from "../log/read/read-pace.ts";
 import { SegmentIndexes } from "../log/read/segment-indexes.ts";
 import { TailBudget } from "../log/read/tail-cache.ts";
+import { TimeIndexes } from "../log/read/time-index.ts";
 import type {
   DirectorySpace,
   LocalReplica,
@@ -131,6 +132,7 @@ export class LevelLogs implements Logs {
       }),
       readAhead: new ReadAhead(undefined, new ReadPace(ports), new BufferPool(ports.poison)),
       indexes: new SegmentIndexes(),
+      timeIndexes: new TimeIndexes(),
       checked: new CheckedBatches(),
       jobHoldMs: (replica, endOffset, moment) => this.jobHoldMs(replica, endOffset, moment),
       onCompacted: () => this.#cleaner.begin(),

@@ -517,6 +517,17 @@ describe("offsets by timestamp", () => {
     await check(after);
   });
 
+  test("a search after a truncation finds the new records, not those that it knew", async () => {
+    const { log } = await openLog({ segmentBytes: 10_000_000 });
+    appendRecords(log, 200, { valueBytes: 5_000 });
+    await log.flush();
+    expect(await log.offsetForTimestamp(150, 200)).toMatchObject({ offset: 150 });
+    await log.truncateTo(20);
+    appendRecords(log, 180, { valueBytes: 5_000, timestamp: 1_000 });
+    await log.flush();
+    expect(await log.offsetForTimestamp(150, 200)).toMatchObject({ offset: 20 });
+  });
+
   test("an empty log has none", async () => {
     const { log } = await openLog();
     expect(await log.offsetForTimestamp(0, 0)).toBeUndefined();

@@ -1,7 +1,6 @@
 /**
- * Finds offsets by timestamp. The segment summaries select a segment. A binary search of its sparse
- * time index, which holds the running maximum timestamp, narrows the range. A scan of the batch
- * headers follows, and one batch is decoded to find the exact record.
+ * Finds offsets by timestamp. The segment summaries select a segment, and its time index narrows the
+ * range. A scan of the batch headers follows, and one batch is decoded to find the exact record.
  */
 
 import type { Offset } from "../../../../core/model/ids.ts";
@@ -9,15 +8,15 @@ import { type Batch, isLogAppendTime, lastOffset } from "../../../../core/record
 import type { KeyValueStore } from "../../../../ports/key-value-store.ts";
 import type { ReadLimits, TimestampedOffset } from "../../log-api.ts";
 import { type WalkPorts, walkRecords } from "../../open-batch.ts";
-import { batchKey, isBatchKey, isTimeKey, keyOffset, readTimeValue } from "../../segments/keys.ts";
 import { type Segment, TIME_INDEX_INTERVAL_BYTES } from "../../segments/segment.ts";
+import { entriesFrom, lastEntry, type TimeIndexes } from "./time-index.ts";
 
-const SCAN_READ_BYTES = 1024 * 1024;
-/** Below this many offsets, binary search costs more than it saves. */
-const SEARCH_OFFSETS_COUNT = 64;
+/** A scan usually ends within one interval of the time index. Each further read is twice as long. */
+const SCAN_READ_BYTES = { first: 2 * TIME_INDEX_INTERVAL_BYTES, most: 1024 * 1024 } as const;
 
 export interface TimeLookupSource {
   readonly ports: WalkPorts;
+  readonly indexes: TimeIndexes;
   readonly segments: () => readonly Segment[];
   readonly logStartOffset: () => Offset;
   readonly read: (from: Offset, limits: ReadLimits) => readonly Batch[] | Promise<readonly Batch[]>;
@@ -26,11 +25,6 @@ export interface TimeLookupSource {
     segment: Segment,
     work: (store: KeyValueStore) => Promise<Result>,
   ) => Promise<Result>;
-}
-
-interface TimeIndexEntry {
-  readonly offset: Offset;
-  readonly maxTimestamp: number;
 }
 
 export class TimeLookup {
@@ -96,7 +90,7 @@ export class TimeLookup {
     let maxTimestamp = -1;
     let begin = from;
     if (from === segment.baseOffset && segment.onDisk) {
-      const entry = await this.#source.search(segment, (store) => lastIndexEntry(store, upTo));
+      const entry = await this.#source.search(segment, (store) => lastEntry(store, upTo));
       if (entry !== undefined) {
         maxTimestamp = entry.maxTimestamp;
         begin = entry.offset + 1;
@@ -118,18 +112,10 @@ export class TimeLookup {
   /** An offset below which the segment has no batch with this timestamp or a later one. */
   async #narrow(segment: Segment, timestamp: number): Promise<Offset> {
     if (!segment.onDisk) return segment.baseOffset;
-    let low = segment.baseOffset;
-    let high = segment.endOffset;
-    await this.#source.search(segment, async (store) => {
-      while (high - low > SEARCH_OFFSETS_COUNT) {
-        const middle = low + Math.floor((high - low) / 2);
-        const entry = await nextIndexEntry(store, middle);
-        // Above the last entry nothing is known: the answer may also lie below `middle`.
-        if (entry !== undefined && entry.maxTimestamp < timestamp) low = entry.offset + 1;
-        else high = middle;
-      }
-    });
-    return low;
+    const { indexes, search } = this.#source;
+    return await indexes.offsetBefore(segment, timestamp, (from) =>
+      search(segment, (store) => entriesFrom(store, from)),
+    );
   }
 
   async #scan(
@@ -137,8 +123,10 @@ export class TimeLookup {
     upTo: Offset,
     visit: (batch: Batch) => Promise<TimestampedOffset | undefined>,
   ): Promise<TimestampedOffset | undefined> {
+    let maxBytes = SCAN_READ_BYTES.first;
     for (let at = from; at < upTo;) {
-      const batches = await this.#source.read(at, { maxBytes: SCAN_READ_BYTES, upTo });
+      const batches = await this.#source.read(at, { maxBytes, upTo });
+      maxBytes = Math.min(2 * maxBytes, SCAN_READ_BYTES.most);
       const last = batches.at(-1);
       if (last === undefined) return undefined;
       for (const batch of batches) {
@@ -183,45 +171,5 @@ export class TimeLookup {
         offset >= logStartOffset() &&
         visit(offset, appendTime ?? header.baseTimestamp + timestampDelta),
     );
-  }
-}
-
-/** Returns the first time index entry at or after the batch that holds `from`. */
-async function nextIndexEntry(
-  store: KeyValueStore,
-  from: Offset,
-): Promise<TimeIndexEntry | undefined> {
-  const iterator = store.iterate({ gte: batchKey(from) });
-  try {
-    for (;;) {
-      const entries = await iterator.next(64, TIME_INDEX_INTERVAL_BYTES);
-      if (entries.length === 0) return undefined;
-      for (const { key, value } of entries) {
-        if (isTimeKey(key)) return { offset: keyOffset(key), maxTimestamp: readTimeValue(value) };
-      }
-    }
-  } finally {
-    await iterator.close();
-  }
-}
-
-/** Returns the last time index entry of a batch that ends below `upTo`. */
-async function lastIndexEntry(
-  store: KeyValueStore,
-  upTo: Offset,
-): Promise<TimeIndexEntry | undefined> {
-  const iterator = store.iterate({ lt: batchKey(upTo), reverse: true });
-  try {
-    for (;;) {
-      const entries = await iterator.next(64, TIME_INDEX_INTERVAL_BYTES);
-      if (entries.length === 0) return undefined;
-      for (const { key, value } of entries) {
-        if (!isBatchKey(key) && isTimeKey(key)) {
-          return { offset: keyOffset(key), maxTimestamp: readTimeValue(value) };
-        }
-      }
-    }
-  } finally {
-    await iterator.close();
   }
 }

@@ -76,6 +76,22 @@ export function batchCleanersSuite(name: string, make: () => BatchCleaners): voi
       over.abort();
     });
 
+    test("a cleaning knows nothing of the one before it, which cannot reach it", async () => {
+      const cleaners = make();
+      for (const isInterrupted of [false, true]) {
+        const [first, second] = [new AbortController(), new AbortController()];
+        const earlier = cleaners.open(OPTIONS, first.signal, () => false);
+        const mapped = earlier.map([opened(["a", "b"], 10)], 0).catch(() => undefined);
+        if (!isInterrupted) await mapped;
+        first.abort();
+        const later = cleaners.open(OPTIONS, second.signal, () => false);
+        await expect(earlier.map([opened(["a"], 20)], 0)).rejects.toMatchObject({ code: "CLOSED" });
+        expect(await later.map([opened(["c"], 1)], 0)).toMatchObject({ keysCount: 1 });
+        expect((await later.clean([opened(["a"], 0)], RULES)).batches).toEqual(["unchanged"]);
+        second.abort();
+      }
+    });
+
     test("answers nobody once it is over", async () => {
       const over = new AbortController();
       const cleaner = make().open(OPTIONS, over.signal, () => false);

@@ -1,10 +1,10 @@
 /**
- * The worker thread of one `BackgroundCleaner`, started by `cleaner-threads.ts`. It runs at low
+ * The thread of one cleaning at a time, started by `cleaner-threads.ts`. It runs at low
  * priority, so that the threads that serve clients get the CPU first.
  */
 import { cpus } from "node:os";
 import { performance } from "node:perf_hooks";
-import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort } from "node:worker_threads";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import {
@@ -17,6 +17,11 @@ import {
 import type { OffsetMapOptions } from "../../core/record/offset-map.ts";
 import { SparePace } from "./spare-pace.ts";
 import { lowerThreadPriority } from "./thread-priority.ts";
+
+/** Precedes the calls of a cleaning, and gets no answer. */
+export interface CleanerStart {
+  readonly options: OffsetMapOptions;
+}
 
 export interface CleanerCall {
   /**
@@ -87,10 +92,15 @@ function cpuTimes(): { readonly idle: number; readonly total: number } {
 }
 
 lowerThreadPriority();
-const rests = new Pauses();
 const port = parentPort as MessagePort;
-const cleaner = new BatchCleaner(workerData as OffsetMapOptions);
-port.on("message", (call: CleanerCall) => {
+let rests: Pauses;
+let cleaner: BatchCleaner;
+port.on("message", (call: CleanerStart | CleanerCall) => {
+  if ("options" in call) {
+    rests = new Pauses();
+    cleaner = new BatchCleaner(call.options);
+    return;
+  }
   const beganMs = performance.now();
   const answer = resultOf(cleaner, call);
   const bytes = call.batches.reduce((sum, { section }) => sum + section.length, 0);

@@ -30,3 +30,23 @@ test("a cleaning leaves the broker's compiled code as it is", async () => {
   const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: 60_000 });
   expect(stdout).toBe("kept\n");
 });
+
+test("small cleanings share a thread, which does not keep the process alive; a large one ends its thread", async () => {
+  const script = `import(${JSON.stringify(THREADS)}).then(async ({ cleanerThreads }) => {
+    let threadsCount = 0;
+    process.on("worker", () => threadsCount++);
+    const counts = [];
+    for (const entriesCountMax of [10, 10, 1_000_000, 10]) {
+      const options = { bytes: 2 ** 27, loadFactor: 0.9, entriesCountMax, hashKey: new Uint8Array(16) };
+      const over = new AbortController();
+      await cleanerThreads.open(options, over.signal, () => true).map([], 0);
+      over.abort();
+      counts.push(threadsCount);
+    }
+    console.log(counts.join(), process.getActiveResourcesInfo().filter((name) => /Port|Timeout/.test(name)));
+  })`;
+  const { stdout } = await promisify(execFile)(process.execPath, ["--eval", script], {
+    timeout: 60_000,
+  });
+  expect(stdout).toBe("1,1,1,2 []\n");
+});

@@ -5,7 +5,6 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import { type AppendTimes, joinedTimes } from "../../../core/replica/append-times.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
-import { inParallel } from "../../storage/in-parallel.ts";
 import { expiredEnd, firstBatches, knownGaps } from "./check-partition.ts";
 import type { Configured } from "./configure-topics.ts";
 import { describeOffsets, type Finding, findingOf, joined } from "./core/findings.ts";
@@ -15,10 +14,9 @@ import { type PlannedTopic, slices } from "./core/plan.ts";
 import { checkLayout } from "./layout.ts";
 import { startsWithLetter } from "./oldest-letter.ts";
 import { type CopyContext, copyPartition } from "./partition-copy.ts";
+import { untilFailure } from "./partition-turns.ts";
 import type { QueueHold } from "./queue-holds.ts";
 
-/** Each holds up to about 30 MiB, or one object whose footer is lost. */
-const PARTITIONS_AT_ONCE_COUNT = 8;
 const LOST_MARKER = "a transaction's marker may be lost";
 
 export interface RestoreProgress {
@@ -187,20 +185,4 @@ function partitionsOf<Topic extends PlannedTopic>(topics: readonly Topic[]) {
   return topics
     .flatMap((topic) => topic.backups.flatMap((backup) => (backup ? [{ topic, backup }] : [])))
     .sort((left, right) => right.backup.sizeBytes - left.backup.sizeBytes);
-}
-
-/** After the first failure, the other work stops at its next `checkRunning`. Then that one is thrown. */
-async function untilFailure<Item>(
-  items: readonly Item[],
-  work: (item: Item, checkRunning: () => void) => Promise<void>,
-): Promise<void> {
-  const failures: unknown[] = [];
-  const checkRunning = (): void => {
-    if (failures.length > 0) throw failures[0];
-  };
-  await inParallel(items, PARTITIONS_AT_ONCE_COUNT, async (item) => {
-    if (failures.length > 0) return;
-    await work(item, checkRunning).catch((thrown: unknown) => failures.push(thrown));
-  });
-  checkRunning();
 }

@@ -1,6 +1,5 @@
 /** Signs requests to S3, and retries them within a deadline. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { AwsV4Signer } from "aws4fetch";
 import { exponentialBackoffMs } from "../../../core/base/backoff.ts";
 import type { S3Location } from "../../../core/config/remote/store-url.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
@@ -10,6 +9,7 @@ import { Credentials } from "./credentials.ts";
 import { exchange, type HttpRequest, type HttpResponse } from "./exchange.ts";
 import { type Failure, failureOfConnection } from "./failures.ts";
 import { type Route, routeTo } from "./route.ts";
+import { Signer } from "./signer.ts";
 
 export interface S3Options {
   readonly environment: NodeJS.ProcessEnv;
@@ -48,8 +48,6 @@ export class S3Requests {
   readonly #environment: NodeJS.ProcessEnv;
   readonly #idleMs: number;
   readonly #backoffMs: number;
-  /** The signer derives a key for each day and secret. */
-  readonly #signingKeys = new Map<string, ArrayBuffer>();
   /** After the store has asked for fewer requests, all calls wait until then. */
   #throttledUntilMs = 0;
   #route: Route | undefined;
@@ -127,15 +125,13 @@ export class S3Requests {
     const { method, responseBytes, body = [] } = call;
     const url = urlOf(this.#location, call);
     const { accessKeyId, secretAccessKey, sessionToken = "" } = await this.#credentials.get();
-    if (this.#signingKeys.size > 4) this.#signingKeys.clear();
     // The body is not signed. Its Content-MD5 is, and the store checks the body against that.
-    const signed = await new AwsV4Signer({
+    const signed = await new Signer({
       method,
       url: url.href,
       headers: { ...call.headers },
       service: "s3",
       region: this.#location.region,
-      cache: this.#signingKeys,
       accessKeyId,
       secretAccessKey,
       sessionToken,

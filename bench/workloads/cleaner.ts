@@ -85,11 +85,12 @@ export async function cleanerKeys(scale: number): Promise<Figure[]> {
   return [...(await run(scale / 10)), ...(await run(scale))];
 }
 
-async function alone<Result>(file: string, count: number): Promise<Result> {
+/** Runs a program, named relative to this file, with a broker's flags. Returns the JSON that it prints. */
+export async function alone<Result>(file: string, ...numbers: number[]): Promise<Result> {
   const { stdout } = await promisify(execFile)(process.execPath, [
     ...NODE_FLAGS,
     fileURLToPath(new URL(file, import.meta.url)),
-    String(count),
+    ...numbers.map(String),
   ]);
   return JSON.parse(stdout) as Result;
 }

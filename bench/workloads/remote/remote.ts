@@ -6,7 +6,6 @@ import { openObjectStore } from "../../../src/adapters/object-store/open-object-
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
 import { Admin } from "../../../src/client/index.ts";
 import { startCluster } from "../../../src/testing/index.ts";
-import { startS3Server } from "../../../tools/s3/s3-server.ts";
 import { type Figure, numberText } from "../../report.ts";
 import { memoryOf } from "../footprint.ts";
 import { produceDuringBackup } from "./backup-latency.ts";
@@ -21,7 +20,7 @@ import {
   secondsOf,
   until,
 } from "./loads.ts";
-import { create, type Ratio, type Setup } from "./setup.ts";
+import { create, type Ratio, type Setup, withS3Server } from "./setup.ts";
 
 const BACKUP_MB = 300;
 const TIERED_MB = 1_000;
@@ -38,14 +37,8 @@ export async function remote(scale: number): Promise<Figure[]> {
     process.stderr.write(`  ${name}: ${note}\n`);
     figures.push({ name, unit: "x", values: [value / baseline], note });
   };
-  const server = await startS3Server();
-  try {
-    // The brokers and the command inherit the server's keys, and no others.
-    for (const name of Object.keys(process.env)) {
-      if (name.startsWith("AWS_")) delete process.env[name];
-    }
-    Object.assign(process.env, server.environment);
-    const store = await openObjectStore(server.urlOf("bench"));
+  return await withS3Server(async (url) => {
+    const store = await openObjectStore(url);
     await store.put("plain/warm", [new Uint8Array(16 * MIB)]);
     await using cluster = await startCluster({
       voters: 1,
@@ -62,9 +55,7 @@ export async function remote(scale: number): Promise<Figure[]> {
     await produceDuringBackup(setup);
     await tier(setup);
     return figures;
-  } finally {
-    await server.stop();
-  }
+  });
 }
 
 async function backUpAndRestore(setup: Setup): Promise<void> {

@@ -33,7 +33,6 @@ import { standby } from "./workloads/mirror/standby.ts";
 import { acrossHosts, NETWORK_WORKLOADS } from "./workloads/network/network.ts";
 import { mixedOverload, overload } from "./workloads/overload/overload.ts";
 import { reassignment } from "./workloads/reassignment.ts";
-import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
 import { smallBackups } from "./workloads/remote/small-backups.ts";
 import { replaceVoter } from "./workloads/replace-voter.ts";
@@ -57,7 +56,6 @@ import {
 } from "./workloads/streams/streams.ts";
 import { batchSizes, throughput } from "./workloads/throughput.ts";
 import { tokenGroups } from "./workloads/token-groups.ts";
-import { validation } from "./workloads/validation.ts";
 
 interface Options extends ComparisonFlags {
   readonly runs: string;
@@ -74,7 +72,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds json-service registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; sweep, or its parts: ${Object.keys(sweep).join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds json-service apply latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; sweep, or its parts: ${Object.keys(sweep).join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -134,9 +132,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   clients: () => clients(runs, options.baseline),
   "sdk-builds": () => sdkBuilds(runs, options.baseline),
   "json-service": () => jsonService(runs, options.baseline),
-  registry: () => registry(runs),
   apply: () => applyCheck(runs, Number(options.scale)),
-  validation: () => validation(runs),
   latency: () => latency(runs),
   startup: () => startup(Math.max(runs, 5)),
   memory: () => idleMemory(runs),

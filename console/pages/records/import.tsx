@@ -77,6 +77,7 @@ export function Import({ topic, onWritten }: { topic: Topic; onWritten: () => vo
   const command = ottla("produce", [topic.name, file?.name ?? "FILE"], {
     input: json && "json",
     "keep-partitions": json && keep === "true",
+    "no-keep-partitions": json && keep === "false",
   });
   const progress = status?.isWaiting ? undefined : status?.text;
   return (

@@ -5,6 +5,8 @@ import { warn } from "./results.ts";
 import { fitsInPath, type Query, queryString } from "./router.ts";
 
 const TIMEOUT_MS = 45_000;
+const REPEAT_DOUBT =
+  "If the connection broke, the browser has repeated the request, and its first attempt may have made the change.";
 
 /** False while the broker does not answer. lib/connection.ts keeps it up to date. */
 export const online = signal(true);
@@ -69,11 +71,36 @@ export async function get<T>(target: string, query: Query = {}, signal?: AbortSi
   );
 }
 
-export async function send<T = undefined>(
+/** Makes a change. It must be safe to repeat, so it names the state that it wants, never a step. */
+export function send<T = undefined>(
   method: "POST" | "PATCH" | "DELETE",
   target: string,
   body?: unknown,
 ): Promise<T> {
+  return changing(call<T>(method, target, body));
+}
+
+/** A POST that changes nothing, such as a preview. */
+export function ask<T>(target: string, body: unknown): Promise<T> {
+  return call("POST", target, body);
+}
+
+/**
+ * A browser repeats a request by itself when its connection breaks, and shows only the last answer. A
+ * refusal that does not describe the state therefore cannot tell whether the change was applied.
+ */
+export function changing<T>(answer: Promise<T>): Promise<T> {
+  return answer.catch((error: RequestError) => {
+    const { code, status } = error;
+    const isBlind = status === 401 || status === 429 || code === "PREVIEW_OUTDATED";
+    if (status !== 0 && !isBlind) throw error;
+    const reason = status === 401 ? "Your session has ended" : error.message.replace(/\.$/, "");
+    error.message = `${reason}. ${isBlind ? REPEAT_DOUBT : "The change may have been applied."}`;
+    throw error;
+  });
+}
+
+async function call<T>(method: string, target: string, body: unknown): Promise<T> {
   const content =
     body === undefined
       ? {}
@@ -82,7 +109,7 @@ export async function send<T = undefined>(
   return bodyOf(await request(target, { method, signal, ...content }));
 }
 
-/** A request to the schema registry's own API, which is at the root of the listener. */
+/** A request to the schema registry's own API, which is at the root of the listener. Pass a change to `changing`. */
 export async function callRegistry<T>(
   method: "GET" | "POST" | "PUT" | "DELETE",
   target: string,
@@ -104,8 +131,7 @@ export async function request(
   base = "/api/v1",
 ): Promise<Response> {
   const response = await fetch(base + target, { cache: "no-store", ...init }).catch(() => {
-    const outcome = init.method === undefined ? "" : " The change may have been applied.";
-    throw new RequestError(`The broker did not answer.${outcome}`, 0, true);
+    throw new RequestError("The broker did not answer.", 0, true);
   });
   // `Exchange.warn` writes each text as a JSON string.
   for (const [text] of (response.headers.get("warning") ?? "").matchAll(

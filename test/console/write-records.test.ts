@@ -221,7 +221,7 @@ it("asks about a mistyped topic and a past time, and reports what was delivered 
   await schedule("later");
   await field("Make this change anyway").check();
   await press("Schedule");
-  await warns("Nothing was scheduled: once was delivered");
+  await warns("once has already been delivered");
   await open("schedules?dialog=cancel&item=later/once");
   await press("Cancel the record");
   await warns("once is not pending");
@@ -397,24 +397,44 @@ it("keeps the schema version and the message type of an edited key and value", a
   });
 });
 
-it("asks before it sends a record again whose answer was lost", async () => {
-  await admin.createTopics([{ name: "once", partitions: 1 }]);
-  await openAs("topics/once?dialog=produce");
-  const lose = async (route: Route) => {
-    await route.fetch();
-    await route.abort();
-  };
-  await page.route(/records\?careful/, lose, { times: 1 });
-  await field("Value").fill("pay");
-  for (let click = 0; click < 2; click++) {
+const LOST_ANSWERS = {
+  lost: (route: Route) => route.abort(),
+  throttled: (route: Route) =>
+    route.fulfill({ status: 429, json: { error: { message: "retry in 1 s", retriable: true } } }),
+};
+
+it.each(Object.entries(LOST_ANSWERS))(
+  "a second click writes no copy: %s",
+  async (topic, answer) => {
+    await admin.createTopics([{ name: topic, partitions: 1 }]);
+    await openAs(`topics/${topic}?dialog=produce`);
+    await field("Value").fill("pay");
+    await page.route(/records\?careful/, (route) => route.fetch().then(() => answer(route)), {
+      times: 1,
+    });
     await press("Send");
-    await warns("Sending it again can write it twice");
-  }
-  await picture("send-lost");
-  await field("Make this change anyway").check();
-  expect(await stored("once")).toHaveLength(1);
+    await warns(/may have .* Sending it again unchanged does not write it twice/);
+    await picture(`send-${topic}`);
+    await press("Send");
+    await shows("Wrote offset 0 ");
+    expect(await stored(topic)).toHaveLength(1);
+  },
+);
+
+it("says that a record may be written if the browser's repeat finds no session", async () => {
+  await admin.createTopics([{ name: "moved", partitions: 1 }]);
+  await openAs("topics/moved?dialog=produce");
+  await field("Value").fill("pay");
+  await page.route(/import\/check/, (route) => route.abort(), { times: 1 });
   await press("Send");
-  await shows("Wrote offset 1 ");
+  await warns(/^The broker did not answer\.$/);
+  await page.route(/records\?careful/, async (route) => {
+    await route.fetch();
+    await page.evaluate('fetch("/api/v1/session", { method: "DELETE" }).then(() => null)');
+    await route.fulfill({ response: await route.fetch() });
+  });
+  await press("Send");
+  await warns(/Your session has ended.*its first attempt may have made the change/);
 });
 
 it.each(["Now", "After a delay"])("writes once if the browser repeats Send: %s", async (when) => {
@@ -477,7 +497,7 @@ it("still names the written lines after a login that ended during the import", a
   await openAs("topics/expired?dialog=import");
   await choose(numberedLines(3000));
   await press("Import");
-  const report = "It has written lines 1 to 1,000. For the rest, import the file with 1001";
+  const report = /It has written lines 1 to 1,000\..* import the file with 1001/;
   await shows("Your session has ended.");
   await warns(report);
   await picture("import-login");

@@ -385,6 +385,8 @@ test.each([
   // Two blocks of one item each.
   ["AVRO", DOUBLES, hex("02 00 02 00 00"), "[null]", hex("02 00 00"), false],
   ["PROTOBUF", PAIR, hex("0202 0801 1002"), '{"a":1,"b":3}', hex("0202 0801 1003"), true],
+  // The first message's index in its long form.
+  ["PROTOBUF", PAIR, hex("0200"), "{}", hex("0200"), true],
   ["PROTOBUF", PAIR, hex("0202 1002 0801"), '{"a":1,"b":3}', hex("0202 0801 1003"), false],
   [
     "JSON",
@@ -415,3 +417,35 @@ test.each([
     expect((await edit({ original: "e30=" })).error.field).toBe("original");
   },
 );
+
+test("a record of a soft-deleted version can be edited", async () => {
+  const { id } = (await registry("POST", "/subjects/tidied/versions", { schema: '"int"' })).json;
+  await registry("DELETE", "/subjects/tidied/versions/1");
+  const framed = (byte: number) => frame(id, Buffer.of(byte)).toString("base64");
+  const edit = { version: 1, original: framed(2), json: "2" };
+  expect((await api("POST /subjects/tidied/edit", edit)).json.bytes).toBe(framed(4));
+});
+
+test("a repeated confirmation of a shift finds nothing to do", async () => {
+  await admin.createTopics([{ name: "shifted", partitions: 1 }]);
+  await post("shifted/records", numbered(0, 5));
+  await admin.alterGroupOffsets("shifter", [{ topic: "shifted", partition: 0, offset: 1 }]);
+  const reset = async (body: object) =>
+    (await api("POST /groups/shifter/reset-offsets", body)).json;
+  const { preview: previewed } = await reset({ to: { type: "shift", by: 1 } });
+  expect((await reset({ previewed, execute: true })).outcome).toBe("done");
+  expect((await reset({ previewed, execute: true })).outcome).toBe("nothing");
+  expect(await admin.listGroupOffsets("shifter")).toMatchObject([{ offset: 2 }]);
+});
+
+test("a deletion's preview does not count a partition without a leader as read", async () => {
+  await admin.createTopics([{ name: "half", partitions: 3, replicationFactor: 1 }]);
+  await post(
+    "half/records",
+    [0, 1, 2].map((partition) => ({ partition, value: "v" })),
+  );
+  await admin.alterGroupOffsets("halver", [{ topic: "half", partition: 0, offset: 0 }]);
+  await cluster.killBroker(3);
+  const sentences = async () => JSON.stringify((await api("GET /topics/half/losses")).json);
+  await expect.poll(sentences, { timeout: 30_000 }).toContain("has not read 2 records or more");
+});

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { countMoves, whyNoMoves } from "../../../src/api/services/inspect/plan-wording.ts";
-import { path, send } from "../../lib/api.ts";
+import { ask, path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { BrokerState } from "../../lib/cluster-state.ts";
 import type { Plan, PlanResult } from "../../lib/contract.ts";
@@ -43,7 +43,7 @@ export function PlanDialog({ broker }: { broker?: BrokerState }): VNode {
   const request = drains ? { allowFewerRacks } : {};
   const preview = useResource(
     `${target} ${allowFewerRacks}`,
-    () => send<PlanResult>("POST", target, request),
+    () => ask<PlanResult>(target, request),
     { everyMs: Infinity },
   );
   const plan = preview.value?.plan;

@@ -1,7 +1,7 @@
 /** The members of the controller quorum, and the dialog that changes its voters. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { send } from "../../lib/api.ts";
+import { ask, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { type ClusterState, isRestricted } from "../../lib/cluster-state.ts";
 import type { VotersResult } from "../../lib/contract.ts";
@@ -121,7 +121,7 @@ function VotersDialog({ cluster }: { cluster: ClusterState }): VNode {
   const chosen = ids.filter((id) => voterIds.includes(id));
   const check = useResource(
     `voters ${chosen}`,
-    () => send<VotersResult>("POST", "/cluster/voters", { voterIds: chosen }),
+    () => ask<VotersResult>("/cluster/voters", { voterIds: chosen }),
     { everyMs: Infinity },
   );
   const plan = check.error === undefined ? check.value : undefined;

@@ -1,6 +1,6 @@
 /** The offer to raise `metadata.version`, once a broker supports a higher level. */
 import type { VNode } from "preact";
-import { send } from "../../lib/api.ts";
+import { ask, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { ClusterState } from "../../lib/cluster-state.ts";
 import type { UpgradeResult } from "../../lib/contract.ts";
@@ -43,7 +43,7 @@ export function Upgrade({
 }
 
 function UpgradeDialog(): VNode {
-  const check = useResource("upgrade", () => send<UpgradeResult>("POST", "/cluster/upgrade", {}), {
+  const check = useResource("upgrade", () => ask<UpgradeResult>("/cluster/upgrade", {}), {
     everyMs: Infinity,
   });
   const { metadataVersion, previousMetadataVersion } = check.value ?? {};

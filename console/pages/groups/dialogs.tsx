@@ -1,7 +1,7 @@
 /** The dialogs that change a group. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { get, idPath, type RequestError, send } from "../../lib/api.ts";
+import { ask, get, idPath, type RequestError, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import type { Group, OffsetReset, ResetPlan } from "../../lib/contract.ts";
 import { count, NONE, number, printable, shownId } from "../../lib/format.ts";
@@ -61,7 +61,7 @@ export function ResetOffsets({ group }: { group: Group }): VNode {
   const active = group.members.length > 0;
   const preview = useResource(
     JSON.stringify([reset, active]),
-    async () => (reset && !active ? await send<ResetPlan>("POST", target, reset) : null),
+    async () => (reset && !active ? await ask<ResetPlan>(target, reset) : null),
     { everyMs: Infinity },
   );
   const previewed = preview.error === undefined ? preview.value?.preview : undefined;

@@ -1,5 +1,5 @@
 /** Editing a stored key or value as JSON, through its schema. */
-import { path, send } from "../../lib/api.ts";
+import { ask, path } from "../../lib/api.ts";
 import type { Edit, Edited, TopicRecord } from "../../lib/contract.ts";
 import { base64Of, bytesOf, headerValue, type Payload, recordKey, recordValue } from "./payload.ts";
 
@@ -27,5 +27,5 @@ export function encodeEdit(record: TopicRecord, part: Part, json: string): Promi
     header: header?.value == null ? undefined : base64Of(headerValue(header)),
     json,
   };
-  return send("POST", path`/subjects/${stored.schema?.subject ?? ""}/edit`, edit);
+  return ask(path`/subjects/${stored.schema?.subject ?? ""}/edit`, edit);
 }

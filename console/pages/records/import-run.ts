@@ -82,11 +82,9 @@ async function write(run: ImportRun, firstCursor: string): Promise<Result | unde
       run.onStatus({ text: `${number(from)} of ${count(lines.length, "line")} written` });
     } catch (error) {
       const { status } = error as RequestError;
-      // Only a status of 400 to 499 promises that this request wrote nothing.
-      const isRefusal = status >= 400 && status < 500;
-      reason = reasonOf(error);
-      if (isRefusal && status !== 429) return stopped(reason);
-      if (!isRefusal) unsureEnd = partEnd(lines, from);
+      // Even a refusal may answer only the browser's own repeat of a request that was written.
+      [reason, unsureEnd] = [reasonOf(error), partEnd(lines, from)];
+      if (status >= 400 && status < 500 && status !== 429) return stopped(reason);
       const text = `${reason} The import keeps trying for two minutes, without writing a line twice. ${progress()}`;
       run.onStatus({ text, isWaiting: true });
       await new Promise((wake) => setTimeout(wake, RETRY_MS));

@@ -20,7 +20,7 @@ import { editableJson, encodeEdit, type Part, partOf } from "./edit.ts";
 import { base64Of, type Content, type Payload, recordKey, recordValue } from "./payload.ts";
 import { ExactField, type Header, HeaderFields } from "./record-fields.tsx";
 import { initialTiming, TimingFields, timingOptions } from "./timing.tsx";
-import { prepareWrite } from "./write-once.ts";
+import { prepareWrite, type Write } from "./write-once.ts";
 
 type Form = "text" | "base64" | "null";
 
@@ -118,9 +118,9 @@ export function Produce(props: {
 
   // A confirmation covers only the request and the doubts that were asked about.
   const asked = useRef({ request: "", kinds: [] as ("edit" | "write")[] });
-  const unanswered = useRef<RequestError>(undefined);
+  // A write whose outcome is unknown is repeated as it was, so that the broker recognizes it.
+  const inDoubt = useRef<{ request: string; write: Write }>(undefined);
   async function run(confirm: boolean): Promise<Result> {
-    if (unanswered.current !== undefined && !confirm) throw unanswered.current;
     const joined = headers.find(
       (header) => isAdded(header) && header.value === "" && /=|:\s/.test(header.key),
     );
@@ -153,17 +153,18 @@ export function Produce(props: {
         `Encoding the ${inexact.join(" and the ")} also changes bytes that you did not edit, such as the order of fields. To keep them, choose no subject and edit the Base64.`,
       );
     }
-    const write = await prepareWrite(target, timing);
+    const write =
+      inDoubt.current?.request === request
+        ? inDoubt.current.write
+        : await prepareWrite(target, timing);
     const failed = (error: RequestError): never => {
-      if (error.code === "CONFIRMATION_REQUIRED") kinds.push("write");
-      // Only a status of 400 to 499 promises that nothing was written.
-      if (error.status >= 400 && error.status < 500) throw error;
-      const reason =
-        error.status === 0 ? "The broker did not answer" : `The write failed: ${error.message}`;
-      unanswered.current = confirmationRequired(
-        `${reason}. The record may be written all the same, so look for it first. Sending it again can write it twice.`,
-      );
-      throw unanswered.current;
+      const { code, status } = error;
+      if (code === "CONFIRMATION_REQUIRED") kinds.push("write");
+      if (status >= 400 && status < 500 && status !== 429) throw error;
+      inDoubt.current = { request, write };
+      if (status >= 500) error.message += ". The record may have been written.";
+      error.message += " Sending it again unchanged does not write it twice.";
+      throw error;
     };
     const {
       results: [result],
@@ -172,7 +173,7 @@ export function Produce(props: {
     // With a new id or a new time, only this click can have scheduled the earlier record.
     if (result.duplicate === true && timing.kind === "at" && timing.id !== "") {
       return nothingToDo(
-        `Nothing was scheduled: ${timing.id} was delivered to ${target} for this time before. Choose another id or time.`,
+        `${timing.id} has already been delivered to ${target} for this time, and is not delivered again. A further record needs another id or time.`,
       );
     }
     if (isLater) return done(`Scheduled a record for ${target}.`);

@@ -7,14 +7,13 @@ import type { CheckedImportPart, ProduceResponse } from "../../lib/contract.ts";
 import { type Query, queryString } from "../../lib/router.ts";
 import { type Timing, timingOptions } from "./timing.tsx";
 
+export type Write = (record: object, query: Query) => Promise<ProduceResponse>;
+
 /** The header `Date` leaves out the milliseconds. */
 const DATE_STEP_MS = 1000;
 
 /** Writes nothing. Resolves with the function that does. */
-export async function prepareWrite(
-  topic: string,
-  timing: Timing,
-): Promise<(record: object, query: Query) => Promise<ProduceResponse>> {
+export async function prepareWrite(topic: string, timing: Timing): Promise<Write> {
   const once = timing.kind === "now" ? await cursorOf(topic) : await scheduleOf(timing);
   return (record, query) =>
     send("POST", path`/topics/${topic}/records` + queryString({ ...query, ...once }), record);

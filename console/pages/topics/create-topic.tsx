@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { get, path, send } from "../../lib/api.ts";
+import { ask, get, path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
 import { servedBy } from "../../lib/connection.ts";
 import type { CreatedTopic, NewTopic, Settings } from "../../lib/contract.ts";
@@ -37,7 +37,7 @@ function useDefaults() {
   const mayTry = cluster.may("create") || topic.may("create");
   const created = useResource(
     `trial ${mayTry}`,
-    async () => (mayTry ? await send<CreatedTopic>("POST", "/topics", trial) : undefined),
+    async () => (mayTry ? await ask<CreatedTopic>("/topics", trial) : undefined),
     once,
   );
   const id = cluster.may("describe-configs") ? servedBy.value?.brokerId : undefined;

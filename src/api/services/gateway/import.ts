@@ -96,11 +96,13 @@ export async function nextCursor(
     return { producerId: last.producerId, epoch: last.epoch + 1, ...layout };
   }
   const connection = gateway.connectTo(caller);
-  const { error, producerId } = await connection.call(
-    "InitProducerId",
-    {},
-    { timeoutMs: ATTEMPT_MS },
-  );
+  const { error, producerId } = await connection
+    .call("InitProducerId", {}, { timeoutMs: ATTEMPT_MS })
+    .catch((cause: OttlaError) => {
+      if (!cause.retriable) throw cause;
+      const message = "the cluster's controller did not answer; check that most voters are running";
+      throw new OttlaError(cause.code, message, { cause });
+    });
   throwIf(error);
   return { producerId, epoch: 0, ...layout };
 }

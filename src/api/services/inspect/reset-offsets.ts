@@ -80,7 +80,13 @@ export async function resetOffsets(admin: Admin, reset: Reset): Promise<ResetPla
   if (previewed !== undefined && !wanted.every(metadataIn(topics))) throw outdated(groupId);
   const offsets = await planOf(admin, { wanted, committed, topics, target });
   const preview = previewOf(groupId, offsets, topics);
-  if (previewed !== undefined && preview !== previewed) throw outdated(groupId);
+  // A repeated request finds its own work. A refusal would invite the user to shift the offsets again.
+  const standsAt = new Map(committed.map((each) => [keyOf(each), each.offset]));
+  const isRepeat =
+    type !== "share" &&
+    !offsets.some(isMove) &&
+    named?.every((each) => standsAt.get(keyOf(each)) === each.offset);
+  if (previewed !== undefined && preview !== previewed && !isRepeat) throw outdated(groupId);
   const change = {
     groupId,
     type,

@@ -203,11 +203,16 @@ async function ofConsumers(subject: Subject, groupId: string): Promise<Loss[]> {
       return Math.max(0, (highWatermark ?? 0) - from);
     }),
   );
-  const [group, unread] = [`group ${printable(groupId)}`, count(unreadCount, "record")];
+  const isKnown = topic.partitions.every(
+    ({ partition }) => usageOf(topic.name, partition).highWatermark !== null,
+  );
+  const [group, loss] = [`group ${printable(groupId)}`, isKnown ? known : unknown];
+  const unread = `${count(unreadCount, "record")}${isKnown ? "" : " or more"}`;
+  const hasReadAll = isKnown && unreadCount === 0;
   if (!deletesTopic)
-    return unreadCount === 0 ? [] : [known("offsets", `${unread} that ${group} has not read.`)];
-  const behind = unreadCount === 0 ? "" : `, which has not read ${unread}`;
-  return [known("offsets", `The offsets of ${group}${behind}.`)];
+    return hasReadAll ? [] : [loss("offsets", `${unread} that ${group} has not read.`)];
+  const behind = hasReadAll ? "" : `, which has not read ${unread}`;
+  return [loss("offsets", `The offsets of ${group}${behind}.`)];
 }
 
 async function ofQueue(subject: Subject, groupId: string): Promise<Loss[]> {

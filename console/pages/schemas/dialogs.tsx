@@ -1,7 +1,7 @@
 /** The dialogs that change a compatibility level and that delete schemas. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { callRegistry, changing, type RequestError } from "../../lib/api.ts";
+import { callRegistry, type RequestError } from "../../lib/api.ts";
 import type { Subject, SubjectVersion } from "../../lib/contract.ts";
 import { count, printable } from "../../lib/format.ts";
 import { done, nothingToDo, type Result } from "../../lib/results.ts";
@@ -27,7 +27,7 @@ export function SetCompatibility(props: { subject?: Subject; level: string }): V
         return undefined;
       },
     );
-    await changing(callRegistry("PUT", target, { compatibility: level }));
+    await callRegistry("PUT", target, { compatibility: level });
     if (before?.compatibilityLevel === level)
       return nothingToDo(`The compatibility level was already ${level}.`);
     return done(`Set the compatibility level to ${level}.`);
@@ -68,7 +68,7 @@ export function DeleteSchema(props: { subject: Subject }): VNode | null {
   const what = printable(one ? `version ${one.version} of ${name}` : name);
   async function run(): Promise<Result> {
     const target = `/subjects/${segmentOf(name)}${one ? `/versions/${one.version}` : ""}`;
-    await changing(callRegistry("DELETE", `${target}?permanent=${permanent}&revision=${revision}`));
+    await callRegistry("DELETE", `${target}?permanent=${permanent}&revision=${revision}`);
     return done(`${permanent ? "Permanently deleted" : "Soft-deleted"} ${what}.`);
   }
   const remains = one !== undefined && versions.length > 1;

@@ -1,7 +1,7 @@
 /** Registers a schema, and tests its compatibility while it is typed. */
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { callRegistry, changing } from "../../lib/api.ts";
+import { callRegistry } from "../../lib/api.ts";
 import type { SchemaType, Subject } from "../../lib/contract.ts";
 import { count, printable } from "../../lib/format.ts";
 import { done, nothingToDo, type Result } from "../../lib/results.ts";
@@ -51,12 +51,10 @@ export function Register(props: { subject?: Subject; latest?: StoredSchema | und
   const { name, type, text, references } = draft;
   const trial = useTrial(draft);
   async function run(): Promise<Result> {
-    const { created, id, version } = await changing(
-      callRegistry<Registered>(
-        "POST",
-        `/subjects/${segmentOf(name)}/versions?verbose=true`,
-        bodyOf(draft),
-      ),
+    const { created, id, version } = await callRegistry<Registered>(
+      "POST",
+      `/subjects/${segmentOf(name)}/versions?verbose=true`,
+      bodyOf(draft),
     );
     const place = `version ${version} of ${name}, with id ${id}`;
     if (created) return done(`The schema is ${place}.`);

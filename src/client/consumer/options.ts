@@ -38,7 +38,7 @@ interface ConsumerSettings<Key, Value> extends ClientOptions, GroupOptions {
    * buffer's memory.
    */
   readonly valueDeserializer?: AsyncDeserializer<Value> | undefined;
-  /** Memory for prefetched batches across all brokers, in bytes. Default 33,554,432. */
+  /** Memory for prefetched batches across all brokers, in bytes. Concurrent handlers can each add a batch per broker. Default 33,554,432. */
   readonly prefetchBytes?: number | undefined;
   /** How many bytes one broker may send ahead of the consumer. Default 8,388,608. */
   readonly fetchMaxBytes?: number | undefined;

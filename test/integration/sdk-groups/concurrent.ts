@@ -161,3 +161,35 @@ it.each([
   await consumer.close();
   await running;
 });
+
+it("feeds a free handler while the others hold partitions whose batches exceed their share", async () => {
+  const [partitionsCount, batchesCount, length] = [24, 4, 30];
+  await makeTopic(admin, "held", partitionsCount);
+  const value = "v".repeat(1000);
+  for (let partition = 0; partition < partitionsCount; partition++) {
+    for (let batch = 0; batch < batchesCount; batch++)
+      await producer.sendBatch("held", Array(length).fill({ partition, value }));
+  }
+  const consumer = textConsumer({
+    bootstrapServers,
+    fetchMaxBytes: 65_536,
+    maxPartitionFetchBytes: 32_768,
+  });
+  const partitions = Array.from({ length: partitionsCount }, (_, partition) => partition);
+  await consumer.assign(partitions.map((partition) => ({ topic: "held", partition })));
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
+  const heldCount = partitionsCount - 3;
+  let handledCount = 0;
+  const running = consumer.run({
+    partitionsConsumedConcurrently: heldCount + 1,
+    eachMessage: ({ partition }) => (partition < heldCount ? released : void handledCount++),
+    onError: noFailure,
+  });
+  try {
+    await eventually("the rest is handled", () => handledCount === 3 * batchesCount * length);
+  } finally {
+    release();
+    await consumer.close();
+    await running;
+  }
+});

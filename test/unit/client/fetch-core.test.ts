@@ -467,7 +467,11 @@ describe("partitions that are delivered side by side", () => {
     const [small, large] = [batch(0, 5, 100), batch(5, 10, 150)];
     bench.fetched(handle, small);
     bench.fetched(handle, large);
-    expect(bench.drain().requests).toEqual([]);
+    // The window does not count what exceeds the share.
+    const creditBytes = small.length + large.length - 1_000;
+    expect(bench.drain().requests).toEqual([
+      { brokerId: 1, start: [], stop: [], limits: [], creditBytes },
+    ]);
     bench.core.next();
     expect(limitsOf(bench)).toEqual([{ handle, totalBytes: 1_000 + small.length }]);
     expect(bench.core.next()?.batch.header.baseOffset).toBe(5);

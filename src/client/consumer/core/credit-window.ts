@@ -4,6 +4,7 @@ export class CreditWindow {
   /** Bytes of the window that are neither granted nor buffered. */
   #freeBytes: number;
   #bufferedBytes: number;
+  #excessBytes = 0;
 
   /**
    * `bufferedBytes` are left over from the broker's earlier streams. They count against the window;
@@ -31,11 +32,16 @@ export class CreditWindow {
     this.#freeBytes += sizeBytes;
   }
 
-  /** Returns the credit to grant: at least a quarter of the window, unless nothing is buffered. */
-  takeCredit(): number {
+  /**
+   * Returns the credit to grant: at least a quarter of the window, unless nothing is buffered.
+   * `excessBytes` of the buffered bytes do not count at present.
+   */
+  takeCredit(excessBytes = 0): number {
+    this.#freeBytes += excessBytes - this.#excessBytes;
+    this.#excessBytes = excessBytes;
     if (this.#freeBytes < this.sizeBytes / 4 && this.#bufferedBytes > 0) return 0;
-    const credit = this.#freeBytes;
-    this.#freeBytes = 0;
+    const credit = Math.max(0, this.#freeBytes);
+    this.#freeBytes -= credit;
     return credit;
   }
 }

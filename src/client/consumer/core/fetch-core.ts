@@ -25,7 +25,7 @@ import type {
   ResetEffect,
 } from "./fetch-effects.ts";
 import { PartitionErrors } from "./partition-errors.ts";
-import { moveLimits } from "./partition-limits.ts";
+import { excessBytes, moveLimits } from "./partition-limits.ts";
 import {
   type PartitionState,
   type StartOffset,
@@ -519,8 +519,10 @@ export class FetchCore {
     for (const [brokerId, stream] of this.#streams) {
       const start = starts.get(brokerId) ?? [];
       const stop = stops.get(brokerId) ?? [];
-      const creditBytes = stream.window.takeCredit();
-      const limits = moveLimits(bySource.get(brokerId) ?? [], stream.window.sizeBytes, concurrency);
+      const [own, { window }] = [bySource.get(brokerId) ?? [], stream];
+      const excess = excessBytes(own, window.sizeBytes, this.#concurrency ?? 1);
+      const creditBytes = window.takeCredit(excess);
+      const limits = moveLimits(own, window.sizeBytes, concurrency);
       if (start.length + stop.length + limits.length === 0 && creditBytes === 0) continue;
       requests.push({ brokerId, start, stop, creditBytes, limits });
     }

@@ -7,14 +7,14 @@ import { type PartitionState, UNLIMITED } from "./partition-state.ts";
 
 /**
  * Moves the limits of the partitions that fetch from one broker, by at least a quarter of a share. All
- * those that can be busy at once fill half of the window, which leaves room for batches above a share.
+ * those that can be busy at once fill half of the window.
  */
 export function moveLimits(
   states: readonly PartitionState[],
   windowBytes: number,
   concurrency: number,
 ): PartitionLimit[] {
-  const shareBytes = Math.ceil(windowBytes / (2 * Math.min(concurrency, states.length)));
+  const shareBytes = shareOf(states, windowBytes, concurrency);
   const limits: PartitionLimit[] = [];
   for (const state of states) {
     const takenBytes = state.receivedBytes - state.readyBytes;
@@ -24,4 +24,26 @@ export function moveLimits(
     limits.push({ handle: state.handle, totalBytes });
   }
   return limits;
+}
+
+/**
+ * What the window does not count. A broker sends a whole batch even above a share, so busy partitions
+ * could otherwise fill the window while a handler is free. It is at most a batch for each other handler.
+ */
+export function excessBytes(
+  states: readonly PartitionState[],
+  windowBytes: number,
+  concurrency: number,
+): number {
+  const shareBytes = shareOf(states, windowBytes, concurrency);
+  return states
+    .filter(({ readyBytes }) => readyBytes > shareBytes)
+    .map(({ readyBytes }) => readyBytes - shareBytes)
+    .sort((one, other) => other - one)
+    .slice(0, Math.min(concurrency, states.length) - 1)
+    .reduce((sum, bytes) => sum + bytes, 0);
+}
+
+function shareOf(states: readonly unknown[], windowBytes: number, concurrency: number): number {
+  return Math.ceil(windowBytes / (2 * Math.min(concurrency, states.length)));
 }

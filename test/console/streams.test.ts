@@ -3,7 +3,12 @@ import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { describeApplication, Streams } from "../../src/streams/index.ts";
+import {
+  describeApplication,
+  keptRecords,
+  resetApplication,
+  Streams,
+} from "../../src/streams/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { summing } from "../../tools/sim/scenarios/streams/stage.ts";
 import { eventually } from "../../tools/support/eventually.ts";
@@ -165,4 +170,18 @@ it("gives no total lag of a stopped application with an input that the user may 
   await logIn("operator", "streams/app");
   await shows("also reads topics that you may not describe");
   expect(await page.locator(".stats dd").nth(2).textContent()).toMatch(/^unknown/);
+});
+
+it("discards no record that was kept after a reset at an offset that it showed", async () => {
+  const { clientOptions } = cluster;
+  await keep(clientOptions, "app", [{ value: "test" }]);
+  await logIn("operator", "streams/app?tab=kept");
+  await click("button", "Discard all");
+  await app.close();
+  await resetApplication({ ...clientOptions, applicationId: "app" });
+  await keep(clientOptions, "app", [{ value: "real" }]);
+  await click("button", "Discard");
+  await shows("app was reset since its kept records were shown");
+  const { records } = await keptRecords({ ...clientOptions, applicationId: "app" });
+  expect(records.map(({ value }) => String(value))).toEqual(["real"]);
 });

@@ -1,6 +1,6 @@
 /** An application's kept records, and sending them back or discarding them. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { changeResult } from "../../../src/client/queue/admin/results.ts";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
@@ -26,7 +26,7 @@ type KeptRecord = KeptPage["records"][number];
 type Reason = Exclude<KeptRecord["reason"], "other">;
 
 /** It is fixed when the dialog opens, so that the action applies to the records that the dialog names. */
-interface Choice extends Pick<KeptRedrive, "records" | "before"> {
+interface Choice extends Pick<KeptRedrive, "records" | "before" | "topicId"> {
   readonly action: "redrive" | "discard";
   readonly title: string;
 }
@@ -42,6 +42,8 @@ export function KeptRecords({ id, kept }: { id: string; kept: Kept }): VNode {
   const [choice, setChoice] = useState<Choice>();
   /** From all pages and reasons. */
   const [selected, setSelected] = useState<readonly number[]>([]);
+  // After a reset, the same offsets belong to other records.
+  useEffect(() => setSelected([]), [kept.topicId]);
   const close = (): void => setChoice(undefined);
   const finish = (): void => {
     setSelected([]);
@@ -156,13 +158,13 @@ function List(props: {
           compact
           label={`Discard ${which}`}
           unavailable={unavailable}
-          onClick={() => onChoice({ ...chosen, action: "discard" })}
+          onClick={() => onChoice({ ...chosen, topicId: kept.topicId, action: "discard" })}
         />
         <Button
           compact
           label={`Send ${which} back`}
           unavailable={unavailable}
-          onClick={() => onChoice({ ...chosen, action: "redrive" })}
+          onClick={() => onChoice({ ...chosen, topicId: kept.topicId, action: "redrive" })}
         />
       </div>
       <Loaded resource={resource}>
@@ -260,11 +262,11 @@ function Change({
   onClose: () => void;
   onDone: () => void;
 }): VNode {
-  const { action, before, records, title } = choice;
+  const { action, before, records, title, topicId } = choice;
   const [partly, setPartly] = useState(false);
   const isRedrive = action === "redrive";
   async function run(): Promise<Result> {
-    const request = { records, before, ...(partly && { partlyProcessed: true }) };
+    const request = { records, before, topicId, ...(partly && { partlyProcessed: true }) };
     const change = await send<KeptChange>("POST", pathOf(id, action), request);
     const result = changeResult(action, "kept record", change.count, change);
     for (const warning of result.warnings) warn(warning);
@@ -280,6 +282,7 @@ function Change({
         reason: typeof records === "string" && records !== "all" && records,
         record: typeof records !== "string" && records.map(String),
         before,
+        "topic-id": topicId,
         "partly-processed": partly,
       })}
       run={run}

@@ -26,6 +26,7 @@ interface ChangeOptions extends Options {
   readonly reason?: KeptReason;
   readonly record?: readonly number[];
   readonly before?: number;
+  readonly topicId?: string;
   readonly partlyProcessed?: true;
 }
 
@@ -52,7 +53,11 @@ export function registerStreamsOperations(program: Command): void {
         `${verb} this record; repeatable`,
         (text: string, earlier: number[] = []) => [...earlier, parseOffset(text)],
       )
-      .option("--before <offset>", "leave out the records from this offset on", parseOffset);
+      .option("--before <offset>", "leave out the records from this offset on", parseOffset)
+      .option(
+        "--topic-id <id>",
+        "refuse if the application was reset since `describe` gave this id",
+      );
 
   command("list", "list applications", "").action(list);
   command("describe", "show instances, lag, event time, waits and kept records", "billing").action(
@@ -163,13 +168,13 @@ async function kept(applicationId: string, options: KeptOptions, self: Command):
 }
 
 function selectionOf(applicationId: string, options: ChangeOptions): DiscardKeptRecordsOptions {
-  const { all, before, reason, record } = options;
+  const { all, before, reason, record, topicId } = options;
   const [records, other] = [all && ("all" as const), reason, record].filter(
     (each) => each !== undefined,
   );
   if (records === undefined || other !== undefined)
     throw new UsageError("specify one of --all, --reason and --record");
-  return { ...connectionOf(options), applicationId, records, before };
+  return { ...connectionOf(options), applicationId, records, before, topicId };
 }
 
 async function report(

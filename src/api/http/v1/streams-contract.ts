@@ -60,6 +60,7 @@ const KeptSummary = z.object({
     .object({ offset: count, keptAtMs: z.int(), expiresAtMs: z.int().nullable() })
     .nullable(),
   hasExpired: z.boolean().describe("Whether records have left the topic unhandled"),
+  topicId: z.string().describe("For a redrive or a discard"),
   endOffset: count.describe("For `before` in a redrive or a discard"),
 });
 
@@ -114,6 +115,7 @@ export const KeptDiscard = z.strictObject({
     })
     .describe('"all", a reason, or offsets in the kept topic'),
   before: count.optional().describe("Leave out the records from this offset on"),
+  topicId: z.string().optional().describe("After a reset, the answer is PREVIEW_OUTDATED"),
 });
 
 export const KeptRedrive = KeptDiscard.extend({

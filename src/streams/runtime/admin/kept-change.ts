@@ -32,6 +32,8 @@ export interface KeptSelection {
   readonly records: "all" | KeptReason | readonly number[];
   /** Leaves out the records from this offset on. Default: those that are kept after the call begins. */
   readonly before?: number | undefined;
+  /** Of the description. After a reset of the application, the call rejects with PREVIEW_OUTDATED. */
+  readonly topicId?: string | undefined;
 }
 
 export interface ChangeRequest extends KeptSelection {
@@ -56,6 +58,10 @@ export async function changeKept(
   topic: TopicDescription,
   request: ChangeRequest,
 ): Promise<KeptChange> {
+  if ((request.topicId ?? topic.id) !== topic.id) {
+    const message = `${applicationId} was reset since its kept records were shown, so the same offsets mean other records; look at them again`;
+    throw new OttlaError("PREVIEW_OUTDATED", message, { field: "topicId" });
+  }
   const isVisible = await awaitCommits(operator, topic, request.before);
   const producer = new Producer({
     ...operator.options,
@@ -68,7 +74,7 @@ export async function changeKept(
   try {
     await abortable(producer.initTransactions(), operator.signal);
     const log = await openKept(operator, applicationId, { requireStable: true });
-    if (log === undefined) throw replaced(topic.name);
+    if (log?.topic.id !== topic.id) throw replaced(topic.name);
     return await new Change({ operator, applicationId, producer, log, request }).run(isVisible);
   } finally {
     await producer.close({ timeoutMs: 0 });

@@ -145,6 +145,7 @@ export async function summaryOf(
   const keepsMs = first === undefined ? null : await retentionMs();
   return {
     topic: keptTopicOf(applicationId),
+    topicId: log?.topic.id ?? "",
     count,
     byReason,
     complete: next === undefined,

@@ -65,6 +65,8 @@ export interface KeptSummary {
   } | null;
   /** Whether records have left the topic unhandled since the last redrive or discard. */
   readonly hasExpired: boolean;
+  /** Empty if nothing was ever kept. Pass it on with offsets, which mean other records after a reset. */
+  readonly topicId: string;
   /** Pass it as `before`, to leave out the records that are kept later. */
   readonly endOffset: number;
 }

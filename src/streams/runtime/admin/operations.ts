@@ -82,7 +82,7 @@ export function keptRecords(options: KeptRecordsOptions): Promise<KeptRecordPage
  * sent stays, and the result says why. Rejects with PRODUCER_FENCED if a later call takes over.
  */
 export function redriveKeptRecords(options: RedriveKeptRecordsOptions): Promise<KeptChange> {
-  const known = { records: true, before: true, partlyProcessed: true } as const;
+  const known = { records: true, before: true, topicId: true, partlyProcessed: true } as const;
   return operate(options, "redriveKeptRecords()", known, (operator) =>
     change(operator, options.applicationId, {
       action: "redrive",
@@ -94,12 +94,13 @@ export function redriveKeptRecords(options: RedriveKeptRecordsOptions): Promise<
 
 /** Gives kept records up for good. They are deleted as soon as no older record stays. */
 export function discardKeptRecords(options: DiscardKeptRecordsOptions): Promise<KeptChange> {
-  return operate(options, "discardKeptRecords()", { records: true, before: true }, (operator) =>
+  const known = { records: true, before: true, topicId: true } as const;
+  return operate(options, "discardKeptRecords()", known, (operator) =>
     change(operator, options.applicationId, { action: "discard", ...selectionOf(options) }),
   );
 }
 
-function selectionOf({ before, records }: KeptSelection): KeptSelection {
+function selectionOf({ before, records, topicId }: KeptSelection): KeptSelection {
   const words = ["all", ...KEPT_REASONS];
   const isValid = Array.isArray(records) ? records.length > 0 : words.includes(records as string);
   if (!isValid)
@@ -107,6 +108,7 @@ function selectionOf({ before, records }: KeptSelection): KeptSelection {
   return {
     records: typeof records === "string" ? records : arrayOf(offset)(records, "records"),
     before: optional(offset)(before, "before"),
+    topicId: optional(string)(topicId, "topicId"),
   };
 }
 

@@ -265,3 +265,21 @@ it("decodes a queue's dead letters, and lists them without a registry too", asyn
     stderr: expect.stringContaining("give --registry-url"),
   });
 });
+
+it("replays a decoded null as that value, and a tombstone as a tombstone", async () => {
+  await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
+  await admin.createTopics(["nullable", "nulls"].map((name) => ({ name, partitions: 1 })));
+  const schema = '["null","int"]';
+  const id = await registry.register("nullable-value", { schemaType: "AVRO", schema });
+  const values = [{ base64: Buffer.of(0, 0, 0, 0, id, 0).toString("base64") }, null];
+  await run(
+    "produce nullable --input json",
+    values.map((value) => JSON.stringify({ value })).join("\n"),
+  );
+  const dump = await run("consume nullable --from beginning -e --decode --output json");
+  await run("produce nulls --input json --value-subject nullable-value", dump.stdout);
+  const stored = async (topic: string) =>
+    (await run(`consume ${topic} --from beginning -e --format %S,`)).stdout;
+  expect(await stored("nulls")).toBe(await stored("nullable"));
+  expect(await stored("nulls")).toMatch(/^6,/);
+});

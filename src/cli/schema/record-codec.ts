@@ -76,8 +76,9 @@ function withFieldsAsText(line: Uint8Array, encoders: readonly Encoder[]): Uint8
       record[field] =
         typeof decoded === "string" ? jsonOfString(decoded, record, field) : printJson(decoded);
       delete record[`${field}Encoding`];
-    } else if (value !== undefined && value !== null && !(`${field}Encoding` in record)) {
-      record[field] = printJson(value);
+    } else if (value !== undefined && !(`${field}Encoding` in record)) {
+      // A null that names a schema was decoded, so it is no tombstone.
+      if (value !== null || record[`${field}Schema`] != null) record[field] = printJson(value);
     }
     delete record[`${field}Schema`];
   }

@@ -1,12 +1,11 @@
 /** Requests to `/api/v1` of the broker that serves the page. */
 import { signal } from "@preact/signals";
 import type { ErrorResponse } from "./contract.ts";
+import { newChangeHeader, noteAnswer } from "./repeats.ts";
 import { warn } from "./results.ts";
 import { fitsInPath, type Query, queryString } from "./router.ts";
 
 const TIMEOUT_MS = 45_000;
-const REPEAT_DOUBT =
-  "If the connection broke, the browser has repeated the request, and its first attempt may have made the change.";
 
 /** False while the broker does not answer. lib/connection.ts keeps it up to date. */
 export const online = signal(true);
@@ -71,68 +70,56 @@ export async function get<T>(target: string, query: Query = {}, signal?: AbortSi
   );
 }
 
-/** Makes a change. It must be safe to repeat, so it names the state that it wants, never a step. */
+/** Makes a change. A browser may repeat it, so it names the state that it wants, never a step. */
 export function send<T = undefined>(
   method: "POST" | "PATCH" | "DELETE",
   target: string,
   body?: unknown,
 ): Promise<T> {
-  return changing(call<T>(method, target, body));
+  return call(method, target, body, true);
 }
 
 /** A POST that changes nothing, such as a preview. */
 export function ask<T>(target: string, body: unknown): Promise<T> {
-  return call("POST", target, body);
+  return call("POST", target, body, false);
 }
 
-/**
- * A browser repeats a request by itself when its connection breaks, and shows only the last answer. A
- * refusal that does not describe the state therefore cannot tell whether the change was applied.
- */
-export function changing<T>(answer: Promise<T>): Promise<T> {
-  return answer.catch((error: RequestError) => {
-    const { code, status } = error;
-    const isBlind = status === 401 || status === 429 || code === "PREVIEW_OUTDATED";
-    if (status !== 0 && !isBlind) throw error;
-    const reason = status === 401 ? "Your session has ended" : error.message.replace(/\.$/, "");
-    error.message = `${reason}. ${isBlind ? REPEAT_DOUBT : "The change may have been applied."}`;
-    throw error;
-  });
-}
-
-async function call<T>(method: string, target: string, body: unknown): Promise<T> {
-  const content =
-    body === undefined
-      ? {}
-      : { headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
-  return bodyOf(await request(target, { method, signal, ...content }));
-}
-
-/** A request to the schema registry's own API, which is at the root of the listener. Pass a change to `changing`. */
-export async function callRegistry<T>(
+/** A request to the schema registry's own API, which is at the root of the listener. */
+export function callRegistry<T>(
   method: "GET" | "POST" | "PUT" | "DELETE",
   target: string,
   body?: unknown,
 ): Promise<T> {
-  const init: RequestInit = {
-    ...(method !== "GET" && { method }),
-    ...(body !== undefined && { body: JSON.stringify(body) }),
-    headers: { "content-type": "application/json" },
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+  return call(method, target, body, method !== "GET" && !target.startsWith("/compatibility/"), "");
+}
+
+async function call<T>(
+  method: string,
+  target: string,
+  body: unknown,
+  isChange: boolean,
+  base?: string,
+): Promise<T> {
+  const headers = {
+    ...(body !== undefined && { "content-type": "application/json" }),
+    ...(isChange && newChangeHeader()),
   };
-  return bodyOf(await request(target, init, ""));
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const init = { method, signal, headers, body: body === undefined ? null : JSON.stringify(body) };
+  return bodyOf(await request(target, { ...init, isChange }, base));
 }
 
 /** Rejects with a `RequestError` unless the status is a success. The broker's warnings go on screen. */
 export async function request(
   target: string,
-  init: RequestInit,
+  { isChange = false, ...init }: RequestInit & { readonly isChange?: boolean },
   base = "/api/v1",
 ): Promise<Response> {
   const response = await fetch(base + target, { cache: "no-store", ...init }).catch(() => {
-    throw new RequestError("The broker did not answer.", 0, true);
+    const outcome = isChange ? " The change may have been applied." : "";
+    throw new RequestError(`The broker did not answer.${outcome}`, 0, true);
   });
+  noteAnswer(response, isChange);
   // `Exchange.warn` writes each text as a JSON string.
   for (const [text] of (response.headers.get("warning") ?? "").matchAll(
     /(?<=299 - )"(?:[^"\\]|\\.)*"/g,
@@ -144,6 +131,7 @@ export async function request(
   if (status === 401) {
     const offered = /methods="(.+)"/.exec(response.headers.get("www-authenticate") ?? "")?.[1];
     loginMethods.value ??= offered?.split(" ") ?? ["password"];
+    if (isChange) throw new RequestError("Your session has ended.", status, false);
   }
   // A proxy in front of the broker answers with a body of its own.
   const body = await response.json().catch(() => ({}));

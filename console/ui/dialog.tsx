@@ -2,9 +2,10 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { loginMethods, type RequestError } from "../lib/api.ts";
+import type { RequestError } from "../lib/api.ts";
 import { confirmed } from "../lib/command-line.ts";
 import { printable } from "../lib/format.ts";
+import { withDoubt } from "../lib/repeats.ts";
 import { refreshAll } from "../lib/resource.ts";
 import { isUnfinished, type Result, refused, runningCount, show } from "../lib/results.ts";
 import { address, setParams } from "../lib/router.ts";
@@ -80,11 +81,11 @@ export function ActionDialog(
     answer.current?.focus();
     answer.current?.scrollIntoView({ block: "center" });
   }, [unfinished]);
-  // The login form replaces the dialog, perhaps before the user has read its answer.
+  // The login form or a refresh can remove the dialog. Only the user's closing of it ends its answer.
   const unread = useRef<Result>(undefined);
   useLayoutEffect(
     () => () => {
-      if (loginMethods.value !== undefined && unread.current) show(unread.current);
+      if (unread.current !== undefined) show(unread.current);
     },
     [],
   );
@@ -105,7 +106,7 @@ export function ActionDialog(
     setUnfinished(undefined);
     unread.current = undefined;
     runningCount.value++;
-    const result = await attempt();
+    const result = withDoubt(await attempt());
     if (isUnfinished(result.outcome) && form.current !== null) {
       unread.current = result;
       setUnfinished(result);
@@ -117,8 +118,12 @@ export function ActionDialog(
     setBusy(false);
     refreshAll();
   }
+  function close(): void {
+    unread.current = undefined;
+    (props.onClose ?? closeDialog)();
+  }
   return (
-    <Dialog {...props}>
+    <Dialog {...props} onClose={close}>
       <form
         ref={form}
         onSubmit={(event) => {
@@ -147,7 +152,7 @@ export function ActionDialog(
           )}
         </div>
         <div class="dialog-footer">
-          <Button label="Cancel" onClick={props.onClose ?? closeDialog} />
+          <Button label="Cancel" onClick={close} />
           <Button
             submit
             label={props.action}

@@ -94,7 +94,7 @@ async function bash(lines: string): Promise<string> {
 
 it("shows commands that work as they are copied", async () => {
   await openAs("admin", "brokers");
-  const command = page.locator(".command pre").filter({ hasText: " -b " });
+  const command = page.locator(".command pre").filter({ hasText: "--username admin" });
   expect(await bash((await command.textContent()) ?? "")).toContain("ClusterId:");
 
   await open("client-setup?topic=orders");

@@ -3,6 +3,7 @@ import type { Browser, Locator, Page, Route } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
 import { Admin, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { SchemaRegistry } from "../../src/client/schema/index.ts";
+import { partitionOfKey } from "../../src/core/base/murmur2.ts";
 import { frame } from "../../src/schema/framing.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { accessibilityViolations, launchBrowser, openTab, PHONE } from "./browser.ts";
@@ -413,7 +414,7 @@ it.each(Object.entries(LOST_ANSWERS))(
       times: 1,
     });
     await press("Send");
-    await warns(/may have .* Sending it again unchanged does not write it twice/);
+    await warns(/Sending it again unchanged does not write it twice/);
     await picture(`send-${topic}`);
     await press("Send");
     await shows("Wrote offset 0 ");
@@ -434,7 +435,7 @@ it("says that a record may be written if the browser's repeat finds no session",
     await route.fulfill({ response: await route.fetch() });
   });
   await press("Send");
-  await warns(/Your session has ended.*its first attempt may have made the change/);
+  await warns(/first attempt may have made the change.*Your session has ended/);
 });
 
 it.each(["Now", "After a delay"])("writes once if the browser repeats Send: %s", async (when) => {
@@ -509,4 +510,46 @@ it("still names the written lines after a login that ended during the import", a
   await dialog().waitFor({ state: "detached" });
   await picture("import-logged-in");
   expect(await stored("expired")).toHaveLength(1000);
+});
+
+it("does not say that nothing was deleted if the browser has repeated the deletion", async () => {
+  await registry.register("repeated", { schemaType: "AVRO", schema: '"int"' });
+  await page.route(/subjects\/repeated\?permanent/, async (route) => {
+    await route.fetch();
+    await route.fulfill({ response: await route.fetch() });
+  });
+  await openAs("schemas/repeated");
+  await follow("Delete subject");
+  await shows(/It deletes 1 version/);
+  await press("Delete");
+  await warns(/^The connection broke.*first attempt may have made the change.*The repeat's answer/);
+  await picture("repeated");
+});
+
+it("doubts a result that is no success once two brokers have answered at its address", async () => {
+  await registry.register("shared", { schemaType: "AVRO", schema: '"int"' });
+  await page.route(/versions\?verbose=true/, async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({
+      response,
+      headers: { ...response.headers(), "ottla-listener": "other" },
+    });
+  });
+  await openAs("schemas/shared?dialog=register");
+  await press("Register");
+  await warns(/already registered as version 1.*Another broker has answered/);
+});
+
+it("asks where a new key belongs if the original's key was not placed by murmur2", async () => {
+  await admin.createTopics([{ name: "foreign", partitions: 3 }]);
+  const partition = (partitionOfKey("alice", 3) + 1) % 3;
+  await producer.send({ topic: "foreign", partition, key: "alice", value: "v" });
+  await openAs(`topics/foreign?record=${partition}-0&dialog=resend`);
+  await field("Key").fill("bob");
+  await press("Send");
+  await warns("is not in the partition that murmur2 gives its key");
+  await field("Partition").fill("2");
+  await press("Send");
+  await shows("of partition 2 of foreign");
+  expect(await stored("foreign")).toHaveLength(2);
 });

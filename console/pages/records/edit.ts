@@ -1,6 +1,7 @@
-/** Editing a stored key or value as JSON, through its schema. */
-import { ask, path } from "../../lib/api.ts";
-import type { Edit, Edited, TopicRecord } from "../../lib/contract.ts";
+/** Editing a stored key or value. */
+import { partitionOfKey } from "../../../src/core/base/murmur2.ts";
+import { ask, get, path } from "../../lib/api.ts";
+import type { Edit, Edited, Topic, TopicRecord } from "../../lib/contract.ts";
 import { base64Of, bytesOf, headerValue, type Payload, recordKey, recordValue } from "./payload.ts";
 
 export type Part = "key" | "value";
@@ -28,4 +29,17 @@ export function encodeEdit(record: TopicRecord, part: Part, json: string): Promi
     json,
   };
   return ask(path`/subjects/${stored.schema?.subject ?? ""}/edit`, edit);
+}
+
+/** Why a copy with another key may miss that key's partition. Undefined if nothing suggests so. */
+export async function placementDoubt(
+  topic: string,
+  original: TopicRecord,
+): Promise<string | undefined> {
+  if (original.key === null) return undefined;
+  const { partitions } = await get<Topic>(path`/topics/${topic}`);
+  if (partitionOfKey(bytesOf(recordKey(original)), partitions) === original.partition) {
+    return undefined;
+  }
+  return "The original is not in the partition that murmur2 gives its key, so the copy may miss the other records of its new key. Search for that key, and fill in its partition.";
 }

@@ -16,7 +16,7 @@ import { REGISTRY_OPTION } from "../schemas/command.ts";
 import { useSubjects } from "../schemas/subject-names.ts";
 import { loadTemplate } from "../schemas/template/load.ts";
 import { dumpContent } from "./dump.ts";
-import { editableJson, encodeEdit, type Part, partOf } from "./edit.ts";
+import { editableJson, encodeEdit, type Part, partOf, placementDoubt } from "./edit.ts";
 import { base64Of, type Content, type Payload, recordKey, recordValue } from "./payload.ts";
 import { ExactField, type Header, HeaderFields } from "./record-fields.tsx";
 import { initialTiming, TimingFields, timingOptions } from "./timing.tsx";
@@ -117,7 +117,7 @@ export function Produce(props: {
   const when = timingOptions(timing);
 
   // A confirmation covers only the request and the doubts that were asked about.
-  const asked = useRef({ request: "", kinds: [] as ("edit" | "write")[] });
+  const asked = useRef({ request: "", kinds: [] as ("edit" | "key" | "write")[] });
   // A write whose outcome is unknown is repeated as it was, so that the broker recognizes it.
   const inDoubt = useRef<{ request: string; write: Write }>(undefined);
   async function run(confirm: boolean): Promise<Result> {
@@ -152,6 +152,14 @@ export function Produce(props: {
       throw confirmationRequired(
         `Encoding the ${inexact.join(" and the ")} also changes bytes that you did not edit, such as the order of fields. To keep them, choose no subject and edit the Base64.`,
       );
+    }
+    const isPlacedByKey = chosenPartition === undefined && record.key !== null;
+    if (original && isPlacedByKey && target === props.topic && !kinds.includes("key")) {
+      const doubt = await placementDoubt(target, original);
+      if (doubt !== undefined) {
+        kinds.push("key");
+        throw confirmationRequired(doubt);
+      }
     }
     const write =
       inDoubt.current?.request === request
@@ -219,7 +227,7 @@ export function Produce(props: {
         onChange={setKey}
         hint={
           keySubject === ""
-            ? "Optional. Records with the same key go to the same partition."
+            ? "Optional. Its murmur2 hash chooses the partition, as in Java's client. kcat and librdkafka choose another."
             : 'Optional. JSON, such as "alice" with its quotes.'
         }
       />

@@ -11,6 +11,7 @@ import { checkHost, checkOrigin, SECURITY_HEADERS } from "./browser-checks.ts";
 import { HttpError, type Refusal, refusalOf, shown } from "./errors.ts";
 import { type ApiContext, Exchange } from "./exchange.ts";
 import { registryRefusal } from "./registry/errors.ts";
+import { Repeats } from "./repeats.ts";
 import { discardBody } from "./request-body.ts";
 import { restRefusal } from "./rest-proxy/errors.ts";
 import { Allowance, newUsage, type Usage } from "./usage.ts";
@@ -76,10 +77,12 @@ export class Apis {
   readonly #exchanges = new Set<Exchange>();
   readonly #requests: Allowance;
   readonly #usage: Usage;
+  readonly #repeats: Repeats;
 
   constructor(context: ApiContext) {
     const { config, names } = context;
     this.#context = context;
+    this.#repeats = new Repeats(context.ports);
     this.#mounts = MOUNTS.filter(({ apis }) => apis.some((api) => names.includes(api)));
     const listeners = [...config.listeners, ...config.advertisedListeners];
     this.#hosts = [...httpAllowedHosts(config), ...listeners.map(({ host }) => host.toLowerCase())];
@@ -103,6 +106,7 @@ export class Apis {
     if (socket.destroyed) abort();
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
     response.setHeader("cache-control", "no-store");
+    this.#repeats.mark(request, response);
     this.#exchanges.add(exchange);
     try {
       await this.#dispatch(exchange);

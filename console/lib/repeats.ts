@@ -8,8 +8,6 @@ import { partlyDone, type Result, warn } from "./results.ts";
 
 /** A browser repeats only on a connection that it has used, and closes an idle one after five minutes. */
 const LATELY_MS = 6 * 60_000;
-/** These refusals do not depend on what an earlier attempt has changed. */
-const CERTAIN_STATUSES = [400, 403];
 const REPEATED =
   "The connection broke, and the browser repeated the request. The first attempt may have made the change, but its answer is lost.";
 const MAYBE_REPEATED =
@@ -22,13 +20,13 @@ export const newChangeHeader = (): Record<string, string> => ({
   [REPEAT_HEADERS.change]: crypto.getRandomValues(new BigUint64Array(2)).join("-"),
 });
 
-export function noteAnswer({ headers, status }: Response, isChange: boolean): void {
+export function noteAnswer({ headers }: Response, isChange: boolean): void {
   const listener = headers.get(REPEAT_HEADERS.listener);
   if (listener !== null) answeredMs.set(listener, Date.now());
   if (!isChange) return;
   const lately = [...answeredMs.values()].filter((ms) => Date.now() - ms < LATELY_MS);
   if (headers.has(REPEAT_HEADERS.repeat)) doubt = REPEATED;
-  else if (lately.length > 1 && !CERTAIN_STATUSES.includes(status)) doubt ??= MAYBE_REPEATED;
+  else if (lately.length > 1) doubt ??= MAYBE_REPEATED;
 }
 
 /** Adds the doubt about the changes since the last call to their result. */

@@ -31,7 +31,7 @@ const DESCRIPTIONS = [
 
 /** The page has no second cluster, object store or repair. The functions that these files export throw. */
 const UNREACHABLE =
-  /(?:decide.(?:mirrors|mirror-cuts|restore|repair.decide-repair)|admin.(?:mirror|restore)-batches|groups.mirror-group|rejoin.rejoin|sweep.sweep|upload.partition-uploader|read.remote-partition|backup.(?:verify|make-point|standby-cut))\.ts$/;
+  /(?:decide.(?:mirrors|mirror-cuts|restore|repair.decide-repair)|admin.(?:mirror|restore)-batches|groups.mirror-group|rejoin.rejoin(?:er)?|sweep.sweep(?:er)?|tiering.store-gate|upload.partition-uploader|read.remote-partition|backup.(?:verify|make-point|standby-cut))\.ts$/;
 
 function refusals(source) {
   const names = source.match(/(?<=^export (?:(?:async )?function|class) )\w+/gm);

@@ -241,15 +241,17 @@ describe("resets", () => {
     expect(await committed("batch")).toEqual({ "orders-0": 8, "returns-0": 8 });
   });
 
-  it("apply a dry run once, and are then outdated", async () => {
+  it("apply a dry run once, and are outdated when the offsets have moved", async () => {
     const { stderr } = await done("reset-offsets", "once", "-t", "returns", "--to-offset", "7");
     const words = /--previewed \S+ --execute/.exec(stderr)?.[0].split(" ") ?? [];
     await done("reset-offsets", "once", ...words);
     expect(await committed("once")).toEqual({ "returns-0": 7 });
+    expect((await done("reset-offsets", "once", ...words)).stderr).toContain("already has these");
+    await done("reset-offsets", "once", "-t", "returns", "--to-offset", "6", "--execute");
     const again = await group("reset-offsets", "once", ...words);
     expect([again.code, again.stderr]).toEqual([3, expect.stringContaining("PREVIEW_OUTDATED")]);
     expect((await group("reset-offsets", "once", "--previewed", "returns")).code).toBe(2);
-    expect((await done("delete", "once")).stderr).toMatch(/1 committed offset.* 13 unread records/);
+    expect((await done("delete", "once")).stderr).toMatch(/1 committed offset.* 14 unread records/);
   });
 
   it("count a duration back from the cluster time, not from the command's clock", async () => {

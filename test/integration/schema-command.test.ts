@@ -9,6 +9,7 @@ import {
   SchemaRegistry,
   schemaDeserializer,
 } from "../../src/client/schema/index.ts";
+import { frame } from "../../src/schema/framing.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
@@ -271,13 +272,17 @@ it("replays a decoded null as that value, and a tombstone as a tombstone", async
   await admin.createTopics(["nullable", "nulls"].map((name) => ({ name, partitions: 1 })));
   const schema = '["null","int"]';
   const id = await registry.register("nullable-value", { schemaType: "AVRO", schema });
-  const values = [{ base64: Buffer.of(0, 0, 0, 0, id, 0).toString("base64") }, null];
+  const values = [{ base64: frame(id, Buffer.of(0)).toString("base64") }, null];
   await run(
     "produce nullable --input json",
     values.map((value) => JSON.stringify({ value })).join("\n"),
   );
   const dump = await run("consume nullable --from beginning -e --decode --output json");
-  await run("produce nulls --input json --value-subject nullable-value", dump.stdout);
+  const copied = await run(
+    "produce nulls --input json --value-subject nullable-value",
+    dump.stdout,
+  );
+  expect([dump.stderr, copied.stderr, copied.code]).toEqual(["", "", 0]);
   const stored = async (topic: string) =>
     (await run(`consume ${topic} --from beginning -e --format %S,`)).stdout;
   expect(await stored("nulls")).toBe(await stored("nullable"));

@@ -361,7 +361,9 @@ test("a record with a cursor is written once, through any broker, and reports it
   for (const id of [1, 2, 3]) places.push((await post(path, [{ value: "pay" }], id)).json.results);
   const { records } = (await api("GET /topics/lone/records")).json;
   expect(records).toHaveLength(1);
-  expect(places).toMatchObject(Array(3).fill([{ partition: records[0].partition, offset: 0 }]));
+  expect(places).toMatchObject(
+    Array(3).fill([{ partition: records[0].partition, offset: 0, timestamp: -1 }]),
+  );
   for (const answer of [
     await post(path, numbered(0, 2)),
     await post(`${path}&delayMs=1`, [{ value: "later" }]),

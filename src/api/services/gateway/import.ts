@@ -118,9 +118,10 @@ export async function writeRecordOnce(
       "cursor is for one record that is not scheduled; import several records instead";
     throw new OttlaError("INVALID_REQUEST", message, { field: "cursor" });
   }
-  const { timestamp = gateway.ports.clock.wallMs() } = records[0];
+  // A repeat cannot know the default timestamp that the first attempt has stored.
+  const { timestamp = -1 } = records[0];
   const target = { gateway, caller, topic };
-  const imported = [{ ...records[0], timestamp, place: "the record" }];
+  const imported = [{ ...records[0], place: "the record" }];
   await checkImport(target, imported);
   const [ack] = await writeImport(target, imported, cursor);
   const { baseOffset: offset, logAppendTimeMs, partition } = ack as Acknowledgement;

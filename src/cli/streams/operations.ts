@@ -53,10 +53,14 @@ export function registerStreamsOperations(program: Command): void {
         `${verb} this record; repeatable`,
         (text: string, earlier: number[] = []) => [...earlier, parseOffset(text)],
       )
-      .option("--before <offset>", "leave out the records from this offset on", parseOffset)
+      .option(
+        "--before <offset>",
+        "leave out the records from this offset on; needs --topic-id",
+        parseOffset,
+      )
       .option(
         "--topic-id <id>",
-        "refuse if the application was reset since `describe` gave this id",
+        "refuse if the application was reset since `describe --output json` gave this id",
       );
 
   command("list", "list applications", "").action(list);

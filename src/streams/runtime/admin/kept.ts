@@ -1,4 +1,5 @@
 /** The operations on an application's kept records, for the SDK and the HTTP API alike. */
+import { OttlaError } from "../../../core/model/errors.ts";
 import { ownTopicsOf } from "../../../core/model/streams-marks.ts";
 import { isApplication, noApplication, readGroup } from "./application-list.ts";
 import { type ChangeRequest, changeKept, noChange } from "./kept-change.ts";
@@ -21,6 +22,10 @@ export async function change(
   applicationId: string,
   request: ChangeRequest,
 ): Promise<KeptChange> {
+  if (request.before !== undefined && request.topicId === undefined) {
+    const message = `before is ${request.before}, but topicId (--topic-id) is missing; give both from the application's description, because the offset means other records after a reset`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "topicId" });
+  }
   const log = await openKept(operator, applicationId);
   if (log !== undefined) return await changeKept(operator, applicationId, log.topic, request);
   await checkExists(operator, applicationId);

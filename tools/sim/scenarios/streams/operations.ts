@@ -300,9 +300,14 @@ export const OPERATION_SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       await stopped(stage);
       await keep(stage.options, "app", many(3));
-      const before = (await describe(stage)).kept?.endOffset;
+      const { endOffset: before, topicId } = (await describe(stage)).kept ?? {};
       await keep(stage.options, "app", many(2));
-      await discardKeptRecords({ ...of(stage), records: "all", before });
+      const shown = { ...of(stage), records: "all", before } as const;
+      await assert.rejects(discardKeptRecords(shown), { field: "topicId" });
+      await assert.rejects(discardKeptRecords({ ...shown, topicId: "other" }), {
+        code: "PREVIEW_OUTDATED",
+      });
+      await discardKeptRecords({ ...shown, topicId });
       const state = async () => {
         const { kept } = await describe(stage);
         return [kept?.count, kept?.hasExpired];

@@ -86,6 +86,16 @@ const separate = [
     ...timeouts(300_000, 60_000),
   },
   {
+    // Needs PostgreSQL's programs. The tests start their own servers.
+    name: "connect",
+    ...compiled,
+    ...offline,
+    include: ["test/connect/**/*.test.ts"],
+    maxWorkers: 2,
+    setupFiles: [OWN_ENVIRONMENT],
+    ...timeouts(300_000, 90_000),
+  },
+  {
     // Needs Docker. One composed cluster keeps two cores busy.
     name: "containers",
     include: ["test/containers/**/*.test.ts"],

@@ -13,6 +13,7 @@ import { registerLog } from "./broker/log.ts";
 import { registerCluster } from "./cluster/cluster.ts";
 import { registerCompletion } from "./completion.ts";
 import { registerConfig } from "./config/config.ts";
+import { registerConnect } from "./connect/connect.ts";
 import { registerDev } from "./dev/dev.ts";
 import { registerGroup } from "./group/group.ts";
 import { registerQueue } from "./group/queue.ts";
@@ -54,6 +55,7 @@ export function makeProgram(): Command {
     registerCluster,
     registerBackup,
     registerMirror,
+    registerConnect,
     registerMonitor,
     registerConfig,
     registerApply,

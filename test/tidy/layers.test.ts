@@ -107,6 +107,10 @@ const LAYERS = {
     "node: zod",
   ),
   resources: layer(`${COMMON} core/metadata schema client client/schema`, "node: yaml zod"),
+  connect: layer(
+    `${COMMON} ports adapters/system adapters schema client client/schema resources`,
+    "node: zod pg pg-connection-string pg-copy-streams hyparquet-writer",
+  ),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
   testing: layer(`${PROCESS} client resources main`, "node:"),
   simulation: layer(
@@ -114,7 +118,7 @@ const LAYERS = {
     "node: @grpc/grpc-js",
   ),
   cli: layer(
-    `${PROCESS} client schema client/schema streams mirror api/services/inspect resources main`,
+    `${PROCESS} client schema client/schema streams mirror api/services/inspect resources connect main`,
     "node: commander cli-progress csv-parse string-width zod",
   ),
 };

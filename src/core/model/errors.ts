@@ -766,6 +766,12 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "Follow the advice in the message. `ottla mirror status` shows the state of each mirror.",
   ),
+  CONNECTOR_STOPPED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Follow the advice in the message, and start the connector again. It has skipped nothing.",
+  ),
   DIRECTORY_LOCKED: row(
     -1,
     false,

@@ -9,16 +9,16 @@ import {
   isSeq,
   LineCounter,
 } from "yaml";
+import type { z } from "zod";
 import { SHOWN_COUNT } from "../core/mistakes.ts";
 import { Budget } from "./budget.ts";
 import { FIELD } from "./fields.ts";
-import { type Content, DOCUMENT } from "./format.ts";
 import type { Source } from "./sources.ts";
 import { documentsOf, normalize } from "./yaml.ts";
 
 type Path = readonly PropertyKey[];
 
-export interface ParsedDocument {
+export interface ParsedDocument<Content> {
   readonly content: Content;
   /** `FILE:LINE` of the value, or of its nearest parent that the document has. */
   readonly at: (path: Path) => string;
@@ -37,24 +37,26 @@ const HIDDEN_CAUSES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Yields the valid documents, and adds to `mistakes` for the others. Throws `Mistakes` beyond a limit. */
-export function* parseDocuments(
+export function* parseDocuments<Content>(
   source: Source,
+  format: z.ZodType<Content>,
   budget: Budget,
   mistakes: string[],
-): Generator<ParsedDocument> {
+): Generator<ParsedDocument<Content>> {
   const earlierCount = mistakes.length;
   if (source.text.length > HEAD_CHARACTERS) {
     const head = { ...source, text: source.text.slice(0, HEAD_CHARACTERS), isCut: true };
-    Array.from(validDocuments(head, new Budget(), mistakes));
+    Array.from(validDocuments(head, format, new Budget(), mistakes));
   }
-  if (mistakes.length === earlierCount) yield* validDocuments(source, budget, mistakes);
+  if (mistakes.length === earlierCount) yield* validDocuments(source, format, budget, mistakes);
 }
 
-function* validDocuments(
+function* validDocuments<Content>(
   { hasLines = true, isCut = false, name, text }: Source & { readonly isCut?: boolean },
+  format: z.ZodType<Content>,
   budget: Budget,
   mistakes: string[],
-): Generator<ParsedDocument> {
+): Generator<ParsedDocument<Content>> {
   const lineCounter = new LineCounter();
   const place = (offset: number): string =>
     hasLines ? `${name}:${lineCounter.linePos(offset).line}` : name;
@@ -76,7 +78,8 @@ function* validDocuments(
       normalize(document, { budget, place }, (at, message) =>
         refuse(at, `invalid YAML: ${message}`),
       );
-    const content = refusedCount === countBefore ? contentOf(document, isCut, refuse) : undefined;
+    const content =
+      refusedCount === countBefore ? contentOf(document, format, isCut, refuse) : undefined;
     const { contents } = document;
     if (content !== undefined)
       yield { content, at: (path) => place(locate(contents, path).offset) };
@@ -89,8 +92,9 @@ function* validDocuments(
 }
 
 /** Undefined if the document is empty or has been refused. */
-function contentOf(
+function contentOf<Content>(
   document: Document.Parsed,
+  format: z.ZodType<Content>,
   isCut: boolean,
   refuse: (offset: number, message: string) => void,
 ): Content | undefined {
@@ -108,7 +112,7 @@ function contentOf(
     value = Object.fromEntries(
       Object.entries(value as object).filter(([key]) => !key.startsWith("x-")),
     );
-  const { data, error } = DOCUMENT.safeParse(value);
+  const { data, error } = format.safeParse(value);
   const unfinished = isCut ? lastNodes(contents) : [];
   for (const issue of error?.issues ?? []) {
     const { message, path } = issue;

@@ -50,6 +50,18 @@ export function checked<In, Out>(
   };
 }
 
+export function passing<Value>(
+  schema: z.ZodType<Value>,
+  check: (value: Value) => void,
+): z.ZodType<Value> {
+  return schema.transform(
+    checked((value) => {
+      check(value);
+      return value;
+    }),
+  );
+}
+
 function scalar<Value>(
   what: string,
   meta: z.GlobalMeta,

@@ -24,6 +24,7 @@ import {
   fields,
   flag,
   list,
+  passing,
   quantity,
   rate,
   refuse,
@@ -34,15 +35,6 @@ import {
 /** As Kafka's tools print the entity that stands for all without a quota of their own. */
 export const DEFAULT_ENTITY = "<default>";
 const INT_MAX = 2 ** 31 - 1;
-
-function passing<Value>(schema: z.ZodType<Value>, check: (value: Value) => void): z.ZodType<Value> {
-  return schema.transform(
-    checked((value) => {
-      check(value);
-      return value;
-    }),
-  );
-}
 
 const name = passing(text, (value) => checkName("the name", value, "INVALID_ARGUMENT"));
 const absent = flag.optional().describe("Deletes it. This needs --allow-delete.");

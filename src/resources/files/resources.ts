@@ -7,7 +7,7 @@ import { about, type Entry, type Resources } from "../core/model.ts";
 import { inReferenceOrder } from "../core/plan-subjects.ts";
 import { Budget } from "./budget.ts";
 import { type ParsedDocument, parseDocuments } from "./documents.ts";
-import { DEFAULT_ENTITY } from "./format.ts";
+import { type Content, DEFAULT_ENTITY, DOCUMENT } from "./format.ts";
 import { readSources, readText, type Source } from "./sources.ts";
 
 export async function readResources(paths: readonly string[]): Promise<Resources> {
@@ -32,7 +32,7 @@ export function parseResources(
   const mistakes: string[] = [];
   let documentsCount = 0;
   for (const source of sources) {
-    for (const document of parseDocuments(source, budget, mistakes)) {
+    for (const document of parseDocuments(source, DOCUMENT, budget, mistakes)) {
       collect(all, document, source.directory ?? ".", budget, mistakes);
       documentsCount++;
     }
@@ -60,7 +60,7 @@ export function entriesOf(resources: Resources): Entry[] {
 
 function collect(
   all: Resources,
-  { at, content }: ParsedDocument,
+  { at, content }: ParsedDocument<Content>,
   directory: string,
   budget: Budget,
   mistakes: string[],

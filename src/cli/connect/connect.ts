@@ -1,0 +1,54 @@
+/** `ottla connect`: connectors between topics, PostgreSQL and files. */
+import type { Command } from "commander";
+import { collect } from "../arguments.ts";
+import { withCluster } from "../common.ts";
+import { withRegistry } from "../schema/connection.ts";
+import type { RunOptions } from "./run.ts";
+
+export function registerConnect(program: Command): void {
+  const connect = program
+    .command("connect")
+    .usage("[command] [options] <file>")
+    .description("copy from PostgreSQL, and to PostgreSQL or files, exactly once")
+    .addHelpText("after", EXAMPLES);
+
+  withRegistry(withCluster(connect.command("run", { isDefault: true })))
+    .description("run the connectors of a file; the default command")
+    .argument("<file>", "a YAML file that describes the connectors")
+    .option("--check", "try the file, the rights and the database, and change nothing", false)
+    .option("--only <name>", "only this connector; may be repeated", collect, [])
+    .addHelpText("after", EXAMPLES)
+    .action(async (file: string, options: RunOptions, command: Command) => {
+      const { checkFile, runFile } = await import("./run.ts");
+      await (options.check ? checkFile : runFile)(file, options, command);
+    });
+
+  withCluster(connect.command("drop"))
+    .description("drop a source's replication slot and publication, and forget its position")
+    .argument("<file>", "the file that describes the source")
+    .argument("<name>", "the source's name")
+    .addHelpText(
+      "after",
+      `
+Stop the connector first. Its topics stay. If it runs again, it compares each table with its
+topic and writes the differences, so the topics get the current rows but not the steps between.
+
+Examples:
+  $ ottla connect drop connect.yaml shop`,
+    )
+    .action(async (file: string, name: string, options: RunOptions, command: Command) => {
+      const { dropSource } = await import("./run.ts");
+      await dropSource(file, { ...options, only: [name] }, command);
+    });
+}
+
+const EXAMPLES = `
+A file:
+  fromPostgres:
+    - { name: shop, urlEnv: DATABASE_URL, tables: [orders] }
+  toFiles:
+    - { name: lake, url: "s3://lake/shop", topics: [shop.public.orders] }
+
+Examples:
+  $ ottla connect connect.yaml --check
+  $ ottla connect connect.yaml`;

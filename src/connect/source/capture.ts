@@ -1,0 +1,207 @@
+/** One attempt of the copy that is active: it sets up the slot, and takes turns between changes and snapshots. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "pg";
+import type { Producer } from "../../client/index.ts";
+import { type Context, stopAtProblems, stopped } from "../connector.ts";
+import { connect, quoteTable } from "../postgres/connection.ts";
+import { inAttempt } from "../runner.ts";
+import { BATCH_BYTES_MAX, ensureTopics } from "../topics.ts";
+import { readServer } from "./catalog.ts";
+import { Changes } from "./changes.ts";
+import { judgeFacts } from "./core/facts.ts";
+import { OTHER_HISTORY, whyNotContinue } from "./core/position.ts";
+import type { WantedTable } from "./format.ts";
+import { Replication } from "./replication.ts";
+import { Snapshot } from "./snapshot.ts";
+import type { SourceState } from "./state.ts";
+import {
+  factsOf,
+  keyOf,
+  lostMessage,
+  type SourceSettings,
+  type Survey,
+  stateFindings,
+  survey,
+} from "./survey.ts";
+import { Tables } from "./tables.ts";
+import { Writer } from "./writer.ts";
+
+const SURVEY_INTERVAL_MS = 3_000;
+const SNAPSHOT_COMMIT_BYTES = 4 * 2 ** 20;
+/** From this version on, a standby can keep a copy of the slot. */
+const FAILOVER_VERSION = 17;
+
+export interface CaptureOptions {
+  readonly settings: SourceSettings;
+  readonly context: Context;
+  readonly producer: Producer;
+  readonly state: SourceState;
+  readonly keptTopics: Set<string>;
+}
+
+export class Capture {
+  readonly #options: CaptureOptions;
+  /** Set when a survey differs from the stored facts. */
+  #isOutdated = false;
+
+  constructor(options: CaptureOptions) {
+    this.#options = options;
+  }
+
+  /** Ends only with an error, also when the signal aborts. */
+  async run(): Promise<void> {
+    const { context, keptTopics, producer, settings, state } = this.#options;
+    const client = await this.#connect();
+    const writer = new Writer(producer, state, context.progress);
+    let found = await this.#prepare(client);
+    const { server } = found;
+    const stream = await this.#connect(true);
+    if (server.slot === undefined) {
+      // This comes first, because a slot without a position is taken to be another cluster's.
+      state.set("position", { system: server.system, lsn: null, last: null });
+      await writer.commit();
+      const failover = server.version >= FAILOVER_VERSION ? ", FAILOVER" : "";
+      context.log(
+        `creating the replication slot ${settings.slot}, which waits for open transactions`,
+      );
+      await stream.query(
+        `CREATE_REPLICATION_SLOT ${settings.slot} LOGICAL pgoutput (SNAPSHOT 'nothing'${failover})`,
+      );
+    }
+    const replication = await Replication.start(stream, settings.slot, context.signal);
+    // An earlier connection could move the slot until now.
+    const held = await readServer(client, settings.slot);
+    const position = state.get("position")!;
+    const reason = whyNotContinue(position, held);
+    if (reason !== undefined) throw stopped(lostMessage(settings, reason));
+    using tables = new Tables({ settings, context, client, server, state, writer, keptTopics });
+    const otherHistory = () => stopped(lostMessage(settings, OTHER_HISTORY));
+    const { confirmedLsn } = held.slot!;
+    const changes = new Changes(
+      { context, replication, tables, state, confirmedLsn, otherHistory },
+      position,
+    );
+    void this.#watch(changes);
+    await tables.start();
+    for (;;) {
+      await this.#takeSnapshots(found, tables, changes);
+      Object.assign(context.progress, { state: "running", error: null, snapshot: null });
+      context.log("following the changes");
+      do {
+        await changes.follow(Number.POSITIVE_INFINITY, () => this.#isOutdated);
+        found = await this.#prepare(client);
+      } while (this.#stale(found).length === 0);
+    }
+  }
+
+  #connect(isReplication = false, { signal }: Context = this.#options.context): Promise<Client> {
+    const { database, name } = this.#options.settings;
+    return connect(database, { name, signal, isReplication });
+  }
+
+  /** Checks everything before it changes anything. */
+  async #prepare(client: Client): Promise<Survey> {
+    const { context, settings, state } = this.#options;
+    this.#isOutdated = false;
+    const before = await survey(settings, client, context);
+    stopAtProblems([
+      ...(await stateFindings(settings, before, state, context)),
+      ...before.findings,
+    ]);
+    const configs = { "cleanup.policy": "compact", "max.message.bytes": BATCH_BYTES_MAX };
+    await ensureTopics(
+      context,
+      settings.tables.flatMap(({ partitions, topic }) =>
+        topic ? { name: topic, partitions, configs } : [],
+      ),
+    );
+    if (before.sql !== undefined) await client.query(before.sql);
+    const found = await survey(settings, client, context);
+    stopAtProblems(found.findings);
+    for (const wanted of settings.tables) {
+      const { facts, verdict } = this.#judge(wanted, found);
+      const key = keyOf(wanted);
+      if (verdict === "grown") state.set(key, { ...state.get(key)!, facts: [...facts.keys()] });
+    }
+    return found;
+  }
+
+  #judge(wanted: WantedTable, found: Survey) {
+    const { settings, state } = this.#options;
+    const facts = factsOf(settings, wanted, found.tables.get(quoteTable(wanted))!, found);
+    return { facts, verdict: judgeFacts(state.get(keyOf(wanted)), facts) };
+  }
+
+  #stale(found: Survey): WantedTable[] {
+    return this.#options.settings.tables.filter(
+      (wanted) => this.#judge(wanted, found).verdict === "stale",
+    );
+  }
+
+  /** A snapshot is written when the changes have reached it, so no change is skipped or undone. */
+  async #takeSnapshots(found: Survey, tables: Tables, changes: Changes): Promise<void> {
+    const { context, settings } = this.#options;
+    // The outbox comes first, because jobs should not wait for large tables.
+    const stale = this.#stale(found).toSorted(
+      (left, right) => Number(!right.topic) - Number(!left.topic),
+    );
+    if (stale.length === 0) return;
+    Object.assign(context.progress, { state: "snapshot", error: null });
+    context.log(
+      `taking a snapshot of ${stale.map(quoteTable).join(", ")}, which waits for open transactions`,
+    );
+    // Its rows stay in the table until they are sent, so the stream and the snapshot would both have them.
+    for (const wanted of stale) if (wanted.topic === undefined) tables.ignore(wanted);
+    await inAttempt(context, async (attempt) => {
+      const snapshot = await Snapshot.open(await this.#connect(true, attempt), settings.slot);
+      await changes.follow(snapshot.lsn, () => false);
+      for (const wanted of stale) {
+        await tables.copy(wanted, snapshot, found, async () => {
+          if (tables.writer.bytes >= SNAPSHOT_COMMIT_BYTES) await changes.commit();
+        });
+        await changes.commit();
+      }
+    });
+  }
+
+  /** Runs beside the changes, on its own connection, because a query may wait for a migration's lock. */
+  async #watch(changes: Changes): Promise<void> {
+    const { context, settings } = this.#options;
+    const { progress, signal } = context;
+    const lag = setInterval(() => {
+      progress.lagMs = Math.max(0, Date.now() - changes.currentAtMs - 1_000);
+    }, 500);
+    signal.addEventListener("abort", () => clearInterval(lag));
+    while (!signal.aborted) {
+      await inAttempt(context, async (attempt) => {
+        const client = await this.#connect(false, attempt);
+        for (;;) {
+          const found = await survey(settings, client, context);
+          progress.slotBytes = found.server.slot?.heldBytes ?? null;
+          this.#isOutdated ||=
+            found.findings.some(({ kind }) => kind === "problem") ||
+            settings.tables.some((wanted) => this.#judge(wanted, found).verdict !== "same");
+          progress.warnings = await outboxWarnings(settings, client);
+          await sleep(SURVEY_INTERVAL_MS, undefined, { signal });
+        }
+      }).catch(async () => {
+        // The main loop repeats the survey, and reports its error.
+        this.#isOutdated = true;
+        await sleep(SURVEY_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+      });
+    }
+    clearInterval(lag);
+  }
+}
+
+async function outboxWarnings({ tables }: SourceSettings, client: Client): Promise<string[]> {
+  const outbox = tables.find(({ topic }) => topic === undefined);
+  if (outbox === undefined) return [];
+  const { rows } = await client.query(
+    `SELECT id, error FROM ${quoteTable(outbox)} WHERE error IS NOT NULL LIMIT 1`,
+  );
+  return rows.map(
+    ({ error, id }) =>
+      `${quoteTable(outbox)} has rows that could not be sent, such as ${id}: ${error}`,
+  );
+}

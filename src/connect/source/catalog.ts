@@ -1,0 +1,203 @@
+/** Reads what the source needs to know of a database. A replication connection takes no parameters, so values are escaped. */
+import { type Client, escapeLiteral } from "pg";
+import { COLUMN_TYPES } from "../core/row-headers.ts";
+import { quoteTable, type TableName } from "../postgres/connection.ts";
+import { type Column, parseLsn } from "./core/pgoutput.ts";
+import type { Server } from "./core/position.ts";
+import type { TypedColumn } from "./row-shape.ts";
+
+export interface CatalogTable extends TableName {
+  readonly oid: number;
+  /** `r` is a table, and `p` a partitioned one. */
+  readonly kind: string;
+  readonly isOwner: boolean;
+  readonly mayRead: boolean;
+  readonly mayChange: boolean;
+  readonly hasRowSecurity: boolean;
+  readonly key: readonly string[];
+  readonly isKeyDeferrable: boolean;
+  readonly columns: readonly CatalogColumn[];
+  /** The table and its partitions at any depth. */
+  readonly parts: readonly Part[];
+  readonly ancestors: readonly number[];
+}
+
+export interface CatalogColumn extends Column {
+  readonly number: number;
+  /** `s` for stored, `v` for virtual, or empty. */
+  readonly generated: string;
+  /** Whether it was added with a default that the older rows take without storing it. */
+  readonly hasMissing: boolean;
+  readonly labels: readonly string[];
+}
+
+export interface Part extends TableName {
+  readonly oid: number;
+  readonly kind: string;
+  /** Changes with each rewrite, and with each ATTACH. */
+  readonly file: string;
+  readonly isEmptyPartition: boolean;
+  readonly isLogged: boolean;
+  /** `d` for the primary key, `f` for the full row. */
+  readonly identity: string;
+  readonly hasLargeValues: boolean;
+  readonly estimatedRows: number;
+}
+
+const TABLES = (names: string): string => `
+SELECT json_build_object(
+  'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'kind', c.relkind,
+  'isOwner', pg_has_role(c.relowner, 'USAGE'),
+  'mayRead', has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
+  'mayChange', has_table_privilege(c.oid, 'DELETE') AND has_table_privilege(c.oid, 'UPDATE'),
+  'hasRowSecurity', row_security_active(c.oid),
+  'key', ARRAY(SELECT attname FROM unnest(k.conkey) WITH ORDINALITY AS u (number, place)
+    JOIN pg_attribute ON attrelid = c.oid AND attnum = number ORDER BY place),
+  'isKeyDeferrable', coalesce(k.condeferrable, false),
+  'ancestors', ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid),
+  'columns', ARRAY(SELECT json_build_object(
+      'name', a.attname, 'number', a.attnum, 'typeOid', a.atttypid::int8, 'typeModifier', a.atttypmod,
+      'generated', a.attgenerated,
+      'hasMissing', EXISTS (SELECT FROM pg_attribute m WHERE m.attrelid = ANY (tree.oids) AND m.attname = a.attname AND m.atthasmissing),
+      'labels', ARRAY(SELECT e.oid || ' ' || e.enumlabel FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid))
+    FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum),
+  'parts', ARRAY(SELECT json_build_object(
+      'oid', p.oid::int8, 'schema', s.nspname, 'name', p.relname, 'kind', p.relkind,
+      'file', concat(p.relfilenode, ' ', (SELECT min(i.xmin::text) FROM pg_inherits i WHERE i.inhrelid = p.oid)),
+      'isEmptyPartition', CASE WHEN p.oid <> c.oid THEN pg_relation_size(p.oid) = 0 ELSE false END,
+      'isLogged', p.relpersistence = 'p', 'identity', p.relreplident, 'hasLargeValues', p.reltoastrelid <> 0,
+      'estimatedRows', p.reltuples::int8)
+    FROM pg_class p JOIN pg_namespace s ON s.oid = p.relnamespace WHERE p.oid = ANY (tree.oids))
+) AS found
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
+CROSS JOIN LATERAL (
+  WITH RECURSIVE below (oid) AS (
+    SELECT c.oid UNION SELECT inhrelid FROM pg_inherits JOIN below ON inhparent = below.oid WHERE c.relkind = 'p')
+  SELECT array_agg(oid) AS oids FROM below) tree
+WHERE (n.nspname, c.relname) IN (${names})`;
+
+/** By `quoteTable`. A table that does not exist is left out. */
+export async function readTables(
+  client: Client,
+  tables: readonly TableName[],
+): Promise<Map<string, CatalogTable>> {
+  const names = tables.map(
+    ({ name, schema }) => `(${escapeLiteral(schema)}, ${escapeLiteral(name)})`,
+  );
+  const { rows } = await client.query<{ found: CatalogTable }>(TABLES(names.join(", ")));
+  return new Map(rows.map(({ found }) => [quoteTable(found), found]));
+}
+
+export interface Publication {
+  readonly isOwner: boolean;
+  /** Whether it publishes every kind of change, as changes of the listed tables. */
+  readonly isComplete: boolean;
+  /** Whether it has all tables, or all of a schema. */
+  readonly isOpenEnded: boolean;
+  /** `entry` changes if the table is removed and added again. */
+  readonly tables: readonly (TableName & { oid: number; entry: number; isFiltered: boolean })[];
+}
+
+/** `to_jsonb` reads the columns that only some versions have. */
+export async function readPublication(
+  client: Client,
+  name: string,
+): Promise<Publication | undefined> {
+  const { rows } = await client.query<{ found: Publication }>(`
+    SELECT json_build_object(
+      'isOwner', pg_has_role(pubowner, 'USAGE'),
+      'isComplete', pubinsert AND pubupdate AND pubdelete AND pubtruncate AND pubviaroot
+        AND coalesce(to_jsonb(p) ->> 'pubgencols', 's') = 's',
+      'isOpenEnded', puballtables OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid),
+      'tables', ARRAY(SELECT json_build_object('oid', c.oid::int8, 'entry', r.oid::int8, 'schema', nspname, 'name', relname,
+          'isFiltered', prqual IS NOT NULL OR prattrs IS NOT NULL)
+        FROM pg_publication_rel r JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace
+        WHERE prpubid = p.oid)) AS found
+    FROM pg_publication p WHERE pubname = ${escapeLiteral(name)}`);
+  return rows[0]?.found;
+}
+
+export interface CatalogServer extends Server {
+  /** The major version. */
+  readonly version: number;
+  readonly database: string;
+  readonly user: string;
+  readonly isStandby: boolean;
+  readonly mayReplicate: boolean;
+  readonly mayCreate: boolean;
+  readonly walLevel: string;
+  readonly slotsCount: number;
+  readonly slotsMax: number;
+}
+
+export async function readServer(client: Client, slotName: string): Promise<CatalogServer> {
+  const { rows } = await client.query(`
+    SELECT (pg_control_system()).system_identifier::text AS system, pg_is_in_recovery() AS "isStandby",
+      current_setting('server_version_num')::int / 10000 AS version, current_database() AS database, current_user AS user,
+      current_setting('wal_level') AS "walLevel", current_setting('max_replication_slots')::int AS "slotsMax",
+      (SELECT count(*)::int FROM pg_replication_slots) AS "slotsCount",
+      EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND (rolsuper OR rolreplication)
+        OR rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER')) AS "mayReplicate",
+      has_database_privilege(current_database(), 'CREATE') AS "mayCreate", wal::text,
+      (SELECT json_build_object('confirmed', coalesce(confirmed_flush_lsn, '0/0'), 'isActive', active,
+          'isLost', coalesce(wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL, false),
+          'isOfDatabase', database IS NOT DISTINCT FROM current_database(), 'heldBytes', wal - restart_lsn)
+        FROM pg_replication_slots s WHERE slot_name = ${escapeLiteral(slotName)}) AS slot
+    FROM (SELECT CASE WHEN pg_is_in_recovery() THEN '0/0' ELSE pg_current_wal_insert_lsn() END AS wal) now`);
+  const { slot, wal, ...server } = rows[0];
+  const confirmed = slot === null ? undefined : { ...slot, confirmedLsn: parseLsn(slot.confirmed) };
+  return { ...server, walLsn: parseLsn(wal), slot: confirmed };
+}
+
+interface CatalogType {
+  readonly name: string;
+  /** Of a domain. */
+  readonly base: number;
+  readonly baseModifier: number;
+  /** Of an array. */
+  readonly element: number;
+}
+
+/** Names the types of columns as the header of types does. */
+export class TypeNames {
+  readonly #client: Client;
+  readonly #types = new Map<number, CatalogType | undefined>();
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  async of(columns: readonly Column[]): Promise<TypedColumn[]> {
+    const typed: TypedColumn[] = [];
+    for (const { name, typeModifier, typeOid } of columns)
+      typed.push({ name, type: await this.#name(typeOid, typeModifier) });
+    return typed;
+  }
+
+  async #name(oid: number, modifier: number): Promise<string> {
+    if (!this.#types.has(oid)) {
+      const { rows } = await this.#client.query<CatalogType>(`
+        SELECT CASE WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname ELSE '' END AS name,
+          typbasetype AS base, typtypmod AS "baseModifier",
+          CASE WHEN typoutput = 'array_out'::regproc AND typdelim = ',' THEN typelem ELSE 0 END AS element
+        FROM pg_type WHERE oid = ${oid}`);
+      this.#types.set(oid, rows[0]);
+    }
+    const type = this.#types.get(oid);
+    if (type === undefined) return "text";
+    if (type.base !== 0) return await this.#name(type.base, type.baseModifier);
+    if (type.element !== 0) {
+      const element = await this.#name(type.element, modifier);
+      return `${element.endsWith("[]") ? "text" : element}[]`;
+    }
+    if (!COLUMN_TYPES.has(type.name)) return "text";
+    if (modifier < 0) return type.name;
+    if (type.name === "time" || type.name === "timestamp") return `${type.name}(${modifier})`;
+    // A negative scale reads as one above the precision.
+    const [precision, scale] = [(modifier - 4) >> 16, (modifier - 4) & 0x7ff];
+    return type.name === "numeric" && scale <= precision
+      ? `numeric(${precision},${scale})`
+      : type.name;
+  }
+}

@@ -1,0 +1,28 @@
+/**
+ * Some statements change a table's rows and log no change: a new column with a default, a new type, an
+ * attached partition. Each leaves a trace in the catalog, so the connector stores the *facts* under which
+ * a topic last equalled its table, and compares the two again when one goes or a harmful one comes.
+ */
+
+/** Each fact, and whether it can appear without changing a row, as a new column of nulls does. */
+export type Facts = ReadonlyMap<string, { readonly isHarmless: boolean }>;
+
+export interface TableState {
+  readonly oid: number;
+  /** In quotes, with its schema. */
+  readonly name: string;
+  /** The key's columns. Empty while the table's changes are left to its first snapshot. */
+  readonly key: readonly string[];
+  /** Empty until a snapshot has ended. */
+  readonly facts: readonly string[];
+}
+
+export function judgeFacts(
+  stored: TableState | undefined,
+  facts: Facts,
+): "same" | "grown" | "stale" {
+  const known = new Set(stored?.facts);
+  if (!known.isSubsetOf(facts)) return "stale";
+  for (const [fact, { isHarmless }] of facts) if (!isHarmless && !known.has(fact)) return "stale";
+  return known.size === facts.size ? "same" : "grown";
+}

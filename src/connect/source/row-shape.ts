@@ -1,0 +1,92 @@
+/** Prints the tuples of one list of columns as keys, rows and headers. */
+import { memberOf, partsOf } from "../../core/base/json-spans.ts";
+import { JSON_NULLS_HEADER, TYPES_HEADER } from "../core/row-headers.ts";
+import { type Tuple, UNCHANGED } from "./core/pgoutput.ts";
+import { type Format, type ToJson, toJsonOf } from "./values.ts";
+
+export interface TypedColumn {
+  readonly name: string;
+  readonly type: string;
+}
+
+type Headers = readonly { readonly key: string; readonly value: Buffer | string }[];
+
+interface Field extends TypedColumn {
+  /** In the tuple. */
+  readonly index: number;
+  /** The text before the value. */
+  readonly label: string;
+  readonly toJson: ToJson;
+}
+
+export interface ShapeOptions {
+  readonly key: readonly string[];
+  /** Default: all. */
+  readonly only?: readonly string[] | undefined;
+  readonly format: Format;
+}
+
+export class RowShape {
+  readonly columns: readonly TypedColumn[];
+  /** False if the columns lack a part of the key. */
+  readonly hasKey: boolean;
+  readonly #fields: readonly Field[];
+  readonly #keyFields: readonly Field[];
+  readonly #jsonFields: readonly Field[];
+  readonly #headers: Headers;
+
+  constructor(columns: readonly TypedColumn[], { format, key, only }: ShapeOptions) {
+    const fieldsOf = (names: readonly string[]): Field[] =>
+      names
+        .map((name) => columns.findIndex((column) => column.name === name))
+        .filter((index) => index >= 0)
+        .map((index, place) => {
+          const { name, type } = columns[index]!;
+          const label = `${place === 0 ? "{" : ","}${JSON.stringify(name)}:`;
+          return { name, type, index, label, toJson: toJsonOf(type, format) };
+        });
+    this.columns = columns;
+    this.#fields = fieldsOf(
+      columns.map(({ name }) => name).filter((name) => only?.includes(name) ?? true),
+    );
+    this.#keyFields = fieldsOf(key);
+    this.hasKey = this.#keyFields.length === key.length;
+    const isRow = format === "row";
+    this.#jsonFields = this.#fields.filter(({ type }) => isRow && /^jsonb?$/.test(type));
+    const types = Object.fromEntries(this.#fields.map(({ name, type }) => [name, type]));
+    this.#headers = isRow ? [{ key: TYPES_HEADER, value: Buffer.from(JSON.stringify(types)) }] : [];
+  }
+
+  key(tuple: Tuple): string {
+    return print(this.#keyFields, tuple)!;
+  }
+
+  /** A value that the tuple lacks comes from the row `earlier`. Undefined if that lacks it too. */
+  row(tuple: Tuple, earlier?: string): string | undefined {
+    return print(this.#fields, tuple, earlier);
+  }
+
+  headers(tuple: Tuple): Headers {
+    if (this.#jsonFields.length === 0) return this.#headers;
+    const nulls = this.#jsonFields.filter(({ index }) => tuple[index]?.trim() === "null");
+    if (nulls.length === 0) return this.#headers;
+    const value = JSON.stringify(nulls.map(({ name }) => name));
+    return [...this.#headers, { key: JSON_NULLS_HEADER, value }];
+  }
+}
+
+function print(fields: readonly Field[], tuple: Tuple, earlier?: string): string | undefined {
+  let json = "";
+  let earlierParts: readonly string[] | undefined;
+  for (const field of fields) {
+    const text = tuple[field.index];
+    let value: string | undefined;
+    if (text === UNCHANGED) {
+      earlierParts ??= partsOf(earlier ?? "{}");
+      value = memberOf(earlierParts, field.name);
+      if (value === undefined) return undefined;
+    } else value = text === null ? "null" : field.toJson(text);
+    json += field.label + value;
+  }
+  return `${json}}`;
+}

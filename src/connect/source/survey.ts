@@ -1,0 +1,170 @@
+/** Looks at the database and the topics as they are now, and says what keeps a source from running. */
+import type { Client } from "pg";
+import type { TopicDescription } from "../../client/index.ts";
+import { type Context, type Finding, problem } from "../connector.ts";
+import { type Database, quoteTable } from "../postgres/connection.ts";
+import {
+  type CatalogServer,
+  type CatalogTable,
+  type Publication,
+  readPublication,
+  readServer,
+  readTables,
+} from "./catalog.ts";
+import type { Facts } from "./core/facts.ts";
+import { whyNotContinue } from "./core/position.ts";
+import type { WantedTable } from "./format.ts";
+import {
+  copiedColumns,
+  OLDEST_VERSION,
+  planPublication,
+  serverFindings,
+  tableFindings,
+} from "./requirements.ts";
+import type { SourceState, TableKey } from "./state.ts";
+import type { Format } from "./values.ts";
+
+export interface SourceSettings {
+  readonly name: string;
+  /** Of the slot and of the publication. */
+  readonly slot: string;
+  readonly database: Database;
+  readonly tables: readonly WantedTable[];
+  readonly format: Format;
+}
+
+export interface Survey {
+  readonly server: CatalogServer;
+  readonly publication: Publication | undefined;
+  /** By `quoteTable`. */
+  readonly tables: ReadonlyMap<string, CatalogTable>;
+  readonly topics: readonly TopicDescription[];
+  readonly findings: readonly Finding[];
+  /** Brings the publication up to date. */
+  readonly sql: string | undefined;
+}
+
+export async function survey(
+  settings: SourceSettings,
+  client: Client,
+  { admin }: Context,
+): Promise<Survey> {
+  const server = await readServer(client, settings.slot);
+  const findings = serverFindings(server);
+  const topics = await admin.listTopics({
+    topics: settings.tables.flatMap(({ topic }) => topic ?? []),
+  });
+  if (server.version < OLDEST_VERSION)
+    return { server, publication: undefined, tables: new Map(), topics, findings, sql: undefined };
+  const tables = await readTables(client, settings.tables);
+  const publication = await readPublication(client, settings.slot);
+  for (const wanted of settings.tables)
+    findings.push(...tableFindings(wanted, tables.get(quoteTable(wanted)), server));
+  const plan = planPublication(settings.slot, publication, [...tables.values()], server);
+  return {
+    server,
+    publication,
+    tables,
+    topics,
+    findings: [...findings, ...plan.findings],
+    sql: plan.sql,
+  };
+}
+
+export function keyOf({ topic }: WantedTable): TableKey {
+  return topic === undefined ? "outbox" : `topic ${topic}`;
+}
+
+export function lostMessage({ name, slot }: SourceSettings, reason: string): string {
+  return `it cannot continue from the replication slot ${slot}: ${reason}. If the file names the right database, run "ottla connect drop FILE ${name}" and start again. The topics then get the current rows, without the steps between`;
+}
+
+/** Compares the survey with what the source has stored. */
+export async function stateFindings(
+  settings: SourceSettings,
+  { publication, server, tables, topics }: Survey,
+  state: SourceState,
+  { admin }: Context,
+): Promise<Finding[]> {
+  const position = state.get("position");
+  const isUnpublished =
+    position !== undefined && server.slot !== undefined && publication === undefined;
+  const reason =
+    whyNotContinue(position, server) ?? (isUnpublished ? "its publication was dropped" : undefined);
+  if (reason !== undefined) return [problem(lostMessage(settings, reason))];
+  const findings: Finding[] = [];
+  for (const wanted of settings.tables) {
+    const name = quoteTable(wanted);
+    const [table, stored] = [tables.get(name), state.get(keyOf(wanted))];
+    const topic = topics.find((each) => each.name === wanted.topic);
+    if (table === undefined || topic === undefined) continue;
+    const [configs] = await admin.describeConfigs([{ type: "topic", name: topic.name }]);
+    const policy = configs?.entries.find(({ key }) => key === "cleanup.policy")?.value;
+    if (policy !== "compact")
+      findings.push(
+        problem(
+          `cleanup.policy of ${topic.name} is ${policy}, so retention would delete rows; expected compact`,
+        ),
+      );
+    if (stored?.oid === table.oid || stored?.name === name) {
+      if (stored.key.length > 0 && stored.key.join("\0") !== table.key.join("\0"))
+        findings.push(problem(keyMessage(settings, name, stored.key)));
+      continue;
+    }
+    // A snapshot deletes the keys that its table lacks.
+    const partitions = topic.partitions.map(({ partition }) => ({
+      topic: topic.name,
+      partition,
+      offset: "end" as const,
+    }));
+    if (
+      (await admin.listOffsets(partitions, { isolationLevel: "read_uncommitted" })).some(
+        ({ offset }) => offset > 0,
+      )
+    )
+      findings.push(
+        problem(
+          `the topic ${topic.name} has records that this connector did not copy from ${name}; give the table another topic`,
+        ),
+      );
+  }
+  return findings;
+}
+
+export function keyMessage(
+  { name }: SourceSettings,
+  table: string,
+  key: readonly string[],
+): string {
+  return `the primary key of ${table} is no longer ${key.join(", ")}, which its records have as their key. Prepare the topic's consumers, run "ottla connect drop FILE ${name}" and start again, which replaces every key`;
+}
+
+/** `table` may be older than the survey, as a snapshot sees it. */
+export function factsOf(
+  { format }: SourceSettings,
+  wanted: WantedTable,
+  table: CatalogTable,
+  { publication, server, topics }: Survey,
+): Facts {
+  const facts = new Map<string, { isHarmless: boolean }>();
+  const add = (fact: string, isHarmless = false) => facts.set(fact, { isHarmless });
+  add(`table ${table.oid} ${publication?.tables.find(({ oid }) => oid === table.oid)?.entry}`);
+  // The rows of an outbox are sent as they were inserted.
+  if (wanted.topic === undefined) return facts;
+  const topic = topics.find(({ name }) => name === wanted.topic);
+  const lossEpoch = Math.max(-1, ...(topic?.partitions.map((each) => each.lossEpoch ?? -1) ?? []));
+  add(`topic ${topic?.id} ${topic?.rewindEpoch ?? 0} ${lossEpoch} ${format}`);
+  add(`key ${JSON.stringify(table.key)}`);
+  for (const { hasMissing, labels, name, number, typeOid } of copiedColumns(
+    wanted,
+    table,
+    server.version,
+  )) {
+    add(`column ${number} ${typeOid} ${name}`, !hasMissing && wanted.columns === undefined);
+    for (const label of labels) add(`label ${label}`, true);
+  }
+  if (wanted.columns !== undefined) add("some columns");
+  for (const { file, isEmptyPartition, oid } of table.parts)
+    add(`file ${oid} ${file}`, isEmptyPartition);
+  return facts;
+}

@@ -1,0 +1,163 @@
+/** Keeps a compacted topic equal to its table. */
+import { hash } from "node:crypto";
+import type { RecordInput } from "../../client/index.ts";
+import { memberOf, partsOf } from "../../core/base/json-spans.ts";
+import { type Context, stopped } from "../connector.ts";
+import { quoteTable } from "../postgres/connection.ts";
+import { RECORD_BYTES_MAX, readTopic } from "../topics.ts";
+import { type RowChange, type Tuple, UNCHANGED } from "./core/pgoutput.ts";
+import type { WantedTable } from "./format.ts";
+import type { RowShape } from "./row-shape.ts";
+import { TopicRows } from "./topic-rows.ts";
+import type { Format } from "./values.ts";
+import type { Writer } from "./writer.ts";
+
+/** Where a record comes from. A snapshot has no `xid`. */
+export interface Origin {
+  readonly timeMs: number;
+  readonly lsn: number;
+  readonly xid: number | null;
+}
+
+/** Called between records where a commit may come. */
+export type Pause = () => Promise<void>;
+
+export interface TableTopicOptions {
+  readonly context: Context;
+  readonly writer: Writer;
+  readonly format: Format;
+  /** For Debezium's envelope. */
+  readonly connector: string;
+  readonly database: string;
+}
+
+export class TableTopic implements Disposable {
+  readonly topic: string;
+  readonly #table: string;
+  readonly #options: TableTopicOptions;
+  readonly #source: string;
+  #kept: TopicRows | undefined;
+
+  constructor(wanted: WantedTable, topic: string, options: TableTopicOptions) {
+    this.topic = topic;
+    this.#table = quoteTable(wanted);
+    this.#options = options;
+    const { connector: name, database: db } = options;
+    const source = { connector: "postgresql", name, db, schema: wanted.schema, table: wanted.name };
+    this.#source = JSON.stringify(source).slice(0, -1);
+  }
+
+  get keepsRows(): boolean {
+    return this.#kept !== undefined;
+  }
+
+  /** From now on, a value that an update omits comes from the row's last record. Nothing may wait for a commit. */
+  async keepRows(): Promise<void> {
+    this.#kept = await this.#read((row) => row);
+  }
+
+  /** Returns false, and writes nothing, if a value is not known. */
+  change(shape: RowShape, { after, before, kind }: RowChange, origin: Origin): boolean {
+    const oldKey = before && shape.key(before);
+    const oldRow = this.#options.format === "debezium" && before ? shape.row(before) : undefined;
+    if (after === undefined) {
+      this.#delete(oldKey!, oldRow, origin);
+      return true;
+    }
+    // A null here is a column outside the replica identity, because a large value is never null.
+    for (let at = 0; before !== undefined && at < after.length; at++)
+      if (after[at] === UNCHANGED) after[at] = before[at] ?? UNCHANGED;
+    const key = shape.key(after);
+    const row = shape.row(after) ?? shape.row(after, this.#kept?.get(oldKey ?? key));
+    if (row === undefined) return false;
+    const isMoved = oldKey !== undefined && oldKey !== key;
+    if (isMoved) this.#delete(oldKey, oldRow, origin);
+    const isNew = isMoved || kind === "insert";
+    this.#put(
+      key,
+      isNew ? this.#value("c", origin, row) : this.#value("u", origin, row, oldRow),
+      row,
+      shape.headers(after),
+      origin,
+    );
+    return true;
+  }
+
+  /**
+   * Writes the rows that the topic lacks or has in another form, and deletes its other keys. A snapshot
+   * that was interrupted therefore repeats nothing, and TRUNCATE is a snapshot without rows. The topic
+   * must have all earlier changes, and none of its records may wait for a commit.
+   */
+  async replace(
+    rows: { readonly shape: RowShape; readonly batches: AsyncIterable<Tuple[]> } | undefined,
+    origin: Origin,
+    pause: Pause,
+  ): Promise<void> {
+    const digest = (row: string): string => hash("sha256", row, "base64");
+    using stored = await this.#read(digest);
+    const isEmpty = stored.pages().next().done;
+    for await (const tuples of rows?.batches ?? []) {
+      const { shape } = rows!;
+      for (const tuple of tuples) {
+        const key = shape.key(tuple);
+        const row = shape.row(tuple)!;
+        const earlier = isEmpty ? undefined : stored.get(key);
+        if (earlier !== undefined) stored.set(key, undefined);
+        if (earlier === undefined || earlier !== digest(row))
+          this.#put(key, this.#value("r", origin, row), row, shape.headers(tuple), origin);
+      }
+      await pause();
+    }
+    for (const keys of stored.pages()) {
+      for (const key of keys) this.#delete(key, key, origin);
+      await pause();
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#kept?.[Symbol.dispose]();
+  }
+
+  async #read(form: (row: string) => string): Promise<TopicRows> {
+    using stack = new DisposableStack();
+    const rows = stack.use(new TopicRows());
+    const isRow = this.#options.format === "row";
+    await readTopic(this.#options.context, this.topic, (records) => {
+      for (const { key, value } of records) {
+        const text = value?.toString();
+        const row = isRow || text === undefined ? text : (memberOf(partsOf(text), "after") ?? "");
+        rows.set(`${key}`, row === undefined ? row : form(row));
+      }
+    });
+    stack.move();
+    return rows;
+  }
+
+  #delete(key: string, oldRow: string | undefined, origin: Origin): void {
+    if (this.#options.format === "debezium")
+      this.#put(key, this.#value("d", origin, "null", oldRow), undefined, undefined, origin);
+    this.#put(key, null, undefined, undefined, origin);
+  }
+
+  #put(
+    key: string,
+    value: string | null,
+    row: string | undefined,
+    headers: RecordInput["headers"],
+    origin: Origin,
+  ): void {
+    const bytes = Buffer.byteLength(key) + (value === null ? 0 : Buffer.byteLength(value));
+    if (bytes > RECORD_BYTES_MAX)
+      throw stopped(
+        `the row ${key.slice(0, 200)} of ${this.#table} takes ${bytes} bytes, and a record at most ${RECORD_BYTES_MAX}; list the table's other columns in columns`,
+      );
+    this.#options.writer.add(this.topic, { key, value, headers, timestamp: origin.timeMs }, bytes);
+    this.#kept?.set(key, row);
+  }
+
+  #value(op: string, { lsn, timeMs, xid }: Origin, after: string, before = "null"): string {
+    if (this.#options.format === "row") return after;
+    const source = `${this.#source},"ts_ms":${timeMs},"snapshot":"${xid === null}","txId":${xid},"lsn":${lsn}}`;
+    return `{"before":${before},"after":${after},"source":${source},"op":"${op}","ts_ms":${Date.now()},"transaction":null}`;
+  }
+}

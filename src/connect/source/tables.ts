@@ -1,0 +1,205 @@
+/** Routes each change and each row of a snapshot to its table's topic, or to the outbox. */
+import type { Client } from "pg";
+import { connectorId } from "../../core/model/connectors.ts";
+import { type Context, stopped } from "../connector.ts";
+import { quoteTable } from "../postgres/connection.ts";
+import { type CatalogServer, TypeNames } from "./catalog.ts";
+import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
+import type { WantedTable } from "./format.ts";
+import { Outbox } from "./outbox.ts";
+import { copiedColumns } from "./requirements.ts";
+import { RowShape, type TypedColumn } from "./row-shape.ts";
+import type { Snapshot } from "./snapshot.ts";
+import type { SourceState } from "./state.ts";
+import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey } from "./survey.ts";
+import { type Origin, type Pause, TableTopic } from "./table-topic.ts";
+import type { Writer } from "./writer.ts";
+
+export interface TablesOptions {
+  readonly settings: SourceSettings;
+  readonly context: Context;
+  readonly client: Client;
+  readonly server: CatalogServer;
+  readonly state: SourceState;
+  readonly writer: Writer;
+  /** The topics whose rows must be kept. It outlives the attempt. */
+  readonly keptTopics: Set<string>;
+}
+
+/** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
+type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
+
+export class Tables implements Disposable {
+  readonly writer: Writer;
+  readonly #options: TablesOptions;
+  readonly #types: TypeNames;
+  readonly #topics = new Map<WantedTable, TableTopic>();
+  readonly #outbox: Outbox | undefined;
+  readonly #columns = new Map<number, readonly TypedColumn[]>();
+  readonly #routes = new Map<number, Route>();
+
+  constructor(options: TablesOptions) {
+    const { client, context, server, settings, state, writer } = options;
+    this.#options = options;
+    this.writer = writer;
+    this.#types = new TypeNames(client);
+    const { format, name, tables } = settings;
+    const isReserved = (topic: string): boolean =>
+      topic.startsWith(connectorId("")) || tables.some((each) => each.topic === topic);
+    for (const wanted of tables) {
+      if (wanted.topic === undefined) {
+        const table = quoteTable(wanted);
+        this.#outbox = new Outbox({
+          context,
+          client,
+          writer,
+          state,
+          table,
+          system: server.system,
+          isReserved,
+        });
+      } else {
+        const topicOptions = {
+          context,
+          writer,
+          format,
+          connector: name,
+          database: server.database,
+        };
+        this.#topics.set(wanted, new TableTopic(wanted, wanted.topic, topicOptions));
+      }
+    }
+  }
+
+  get hasRecords(): boolean {
+    return this.writer.bytes > 0 || this.#outbox?.hasRows === true;
+  }
+
+  async start(): Promise<void> {
+    await this.#outbox?.clean();
+    for (const topic of this.#topics.values())
+      if (this.#options.keptTopics.has(topic.topic)) await topic.keepRows();
+  }
+
+  async commit(): Promise<void> {
+    await (this.#outbox?.hasRows ? this.#outbox : this.writer).commit();
+  }
+
+  async describe(oid: number, columns: readonly Column[]): Promise<void> {
+    this.#columns.set(oid, await this.#types.of(columns));
+    this.#routes.delete(oid);
+  }
+
+  change(change: RowChange, origin: Origin): void {
+    const route = this.#route(change.oid);
+    if (route === null) return;
+    const { shape, wanted } = route;
+    const topic = this.#topics.get(wanted);
+    if (topic === undefined) {
+      if (change.kind === "insert")
+        this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
+    } else if (!topic.change(shape, change, origin)) this.#lacksValue(wanted, topic);
+  }
+
+  async truncate(oids: readonly number[], origin: Origin, pause: Pause): Promise<void> {
+    for (const oid of oids) {
+      const wanted = this.#route(oid)?.wanted;
+      await (wanted && this.#topics.get(wanted))?.replace(undefined, origin, pause);
+    }
+  }
+
+  /** Leaves the table's changes to its next snapshot. */
+  ignore(wanted: WantedTable): void {
+    this.#options.state.set(keyOf(wanted), undefined);
+    this.#routes.clear();
+  }
+
+  /** The topics must have exactly the changes before the snapshot. A table that has been replaced since is left for the next one. */
+  async copy(wanted: WantedTable, snapshot: Snapshot, survey: Survey, pause: Pause): Promise<void> {
+    const { context, settings, state } = this.#options;
+    const table = await snapshot.lock(wanted);
+    if (table === undefined || table.oid !== survey.tables.get(quoteTable(wanted))?.oid) return;
+    const stored = { oid: table.oid, name: quoteTable(wanted), key: table.key, facts: [] };
+    const columns = copiedColumns(wanted, table, survey.server.version);
+    const typed = await this.#types.of(columns);
+    const leaves = table.parts.filter(({ kind }) => kind === "r");
+    const estimate = leaves.reduce((sum, { estimatedRows }) => sum + estimatedRows, 0);
+    const shown = {
+      table: `${wanted.schema}.${wanted.name}`,
+      rows: 0,
+      estimatedRows: estimate > 0 ? estimate : null,
+    };
+    context.progress.snapshot = shown;
+    const topic = this.#topics.get(wanted);
+    async function* batches(): AsyncGenerator<Tuple[]> {
+      for await (const tuples of snapshot.rows(table!, columns, topic ? "" : "ORDER BY id")) {
+        yield tuples;
+        shown.rows += tuples.length;
+      }
+    }
+    if (topic === undefined) {
+      for await (const tuples of batches()) {
+        for (const tuple of tuples) this.#outbox!.add(table.oid, typed, tuple, null);
+        await pause();
+      }
+    } else {
+      // From the first record on, the topic gets every change, also if the snapshot is interrupted.
+      state.set(keyOf(wanted), stored);
+      const shape = new RowShape(typed, { key: table.key, format: settings.format });
+      await topic.replace(
+        { shape, batches: batches() },
+        { timeMs: Date.now(), lsn: snapshot.lsn, xid: null },
+        pause,
+      );
+    }
+    state.set(keyOf(wanted), {
+      ...stored,
+      facts: [...factsOf(settings, wanted, table, survey).keys()],
+    });
+    this.#routes.clear();
+    context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
+  }
+
+  [Symbol.dispose](): void {
+    for (const topic of this.#topics.values()) topic[Symbol.dispose]();
+  }
+
+  /** By the stored oid, so that a backlog finds its table under an older name. */
+  #route(oid: number): Route {
+    let route = this.#routes.get(oid);
+    if (route !== undefined) return route;
+    const { settings, state } = this.#options;
+    route = null;
+    for (const wanted of settings.tables) {
+      const stored = state.get(keyOf(wanted));
+      if (stored?.oid !== oid || stored.key.length === 0) continue;
+      const shape = new RowShape(this.#columns.get(oid)!, {
+        key: stored.key,
+        only: wanted.columns,
+        format: settings.format,
+      });
+      if (!shape.hasKey) throw stopped(keyMessage(settings, stored.name, stored.key));
+      route = { wanted, shape };
+    }
+    this.#routes.set(oid, route);
+    return route;
+  }
+
+  #lacksValue(wanted: WantedTable, topic: TableTopic): void {
+    const { context, keptTopics, state } = this.#options;
+    const name = quoteTable(wanted);
+    if (!topic.keepsRows) {
+      keptTopics.add(topic.topic);
+      throw new Error(
+        `an update of ${name} omits a large value, so the connector has to read ${topic.topic} first. REPLICA IDENTITY FULL avoids that`,
+      );
+    }
+    // The row is not in the topic yet, or its column has been renamed.
+    const stored = state.get(keyOf(wanted))!;
+    if (stored.facts.length === 0) return;
+    context.log(
+      `an update of ${name} omits a large value that its topic lacks too; the next snapshot writes that row`,
+    );
+    state.set(keyOf(wanted), { ...stored, facts: [] });
+  }
+}

@@ -163,10 +163,12 @@ export interface PublicationPlan {
 export function planPublication(
   name: string,
   publication: Publication | undefined,
-  tables: readonly CatalogTable[],
+  wanted: readonly WantedTable[],
+  found: ReadonlyMap<string, CatalogTable>,
   server: CatalogServer,
 ): PublicationPlan {
   const findings: Finding[] = [];
+  const tables = [...found.values()];
   const generated =
     server.version >= GENERATED_VERSION ? ", publish_generated_columns = stored" : "";
   const options = `(publish = 'insert, update, delete, truncate', publish_via_partition_root = true${generated})`;
@@ -204,16 +206,21 @@ export function planPublication(
         ),
       );
   }
-  const missing = tables.filter(
-    ({ oid }) => !publication?.tables.some((listed) => listed.oid === oid),
-  );
+  // The SQL includes an outbox that an earlier finding creates.
+  const missing = wanted
+    .filter((each) => each.topic === undefined || found.has(quoteTable(each)))
+    .map(quoteTable)
+    .filter((table) => !publication?.tables.some((listed) => quoteTable(listed) === table));
   if (missing.length === 0) return { findings, sql: undefined };
-  const list = missing.map((table) => `ONLY ${quoteTable(table)}`).join(", ");
+  const list = missing.map((table) => `ONLY ${table}`).join(", ");
   const sql =
     publication === undefined
       ? `CREATE PUBLICATION ${name} FOR TABLE ${list} WITH ${options};`
       : `ALTER PUBLICATION ${name} ADD TABLE ${list};`;
-  if ((publication?.isOwner ?? server.mayCreate) && missing.every(({ isOwner }) => isOwner))
+  if (
+    (publication?.isOwner ?? server.mayCreate) &&
+    missing.every((table) => found.get(table)?.isOwner ?? true)
+  )
     return { findings, sql };
   // While a table has a problem, publishing it could make its updates fail.
   findings.push(

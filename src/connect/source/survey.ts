@@ -60,7 +60,7 @@ export async function survey(
   const publication = await readPublication(client, settings.slot);
   for (const wanted of settings.tables)
     findings.push(...tableFindings(wanted, tables.get(quoteTable(wanted)), server));
-  const plan = planPublication(settings.slot, publication, [...tables.values()], server);
+  const plan = planPublication(settings.slot, publication, settings.tables, tables, server);
   return {
     server,
     publication,

@@ -1,0 +1,272 @@
+import { expect, it } from "vitest";
+import { headerText } from "../../src/client/index.ts";
+import { sourceCase } from "./source-support.ts";
+import { recordsOf, useWorld } from "./support.ts";
+
+const world = useWorld({
+  settings: [
+    "timezone=Asia/Kolkata",
+    "datestyle=German",
+    "extra_float_digits=0",
+    "bytea_output=escape",
+  ],
+});
+const ITEMS = "CREATE TABLE items (id int PRIMARY KEY, n int);";
+/** Too large for its row, and not compressible. */
+const LARGE = "(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 400) i)";
+
+it("writes a snapshot and then each change, with tombstones for a deletion and a changed key", async () => {
+  const test = await sourceCase(world, `${ITEMS} INSERT INTO items VALUES (1, 1), (2, 2)`, {
+    tables: ["items"],
+  });
+  const run = await test.follow();
+  await test.sql(
+    "INSERT INTO items VALUES (3, NULL); UPDATE items SET n = 9 WHERE id = 1; DELETE FROM items WHERE id = 2",
+  );
+  await test.sql(
+    "BEGIN; INSERT INTO items VALUES (8, 8); ROLLBACK; UPDATE items SET id = 4 WHERE id = 3",
+  );
+  await test.untilLines(run, "items", 7);
+  expect(await test.lines("items")).toEqual([
+    '{"id":1} {"id":1,"n":1}',
+    '{"id":2} {"id":2,"n":2}',
+    '{"id":3} {"id":3,"n":null}',
+    '{"id":1} {"id":1,"n":9}',
+    '{"id":2} null',
+    '{"id":3} null',
+    '{"id":4} {"id":4,"n":null}',
+  ]);
+  expect(await run.stop()).toBe(0);
+});
+
+const VALUES: [type: string, literal: string, json: string, header?: string][] = [
+  ["int8", "'-9223372036854775808'", "-9223372036854775808"],
+  [
+    "numeric",
+    "'12345678901234567890.12345678901234567890'",
+    '"12345678901234567890.12345678901234567890"',
+  ],
+  ["numeric(12,2)", "1.5", '"1.50"'],
+  ["numeric(3,-2)", "1200", '"1200"', "numeric"],
+  ["numeric", "'NaN'", '"NaN"'],
+  ["float8", "0.1::float8 + 0.2", "0.30000000000000004"],
+  ["float8", "'-Infinity'", '"-Infinity"'],
+  ["float4", "'1e30'", "1e+30"],
+  ["bool", "false", "false"],
+  ["text", String.raw`E'a\tb\n"\\N" \\ é😀\b'`, String.raw`"a\tb\n\"\\N\" \\ é😀\b"`],
+  ["text", String.raw`'\N'`, String.raw`"\\N"`],
+  ["text", "''", '""'],
+  ["bytea", String.raw`'\x00ff'`, String.raw`"\\x00ff"`],
+  ["timestamptz", "'2027-03-04 05:06:07.123456+02'", '"2027-03-04T03:06:07.123456Z"'],
+  ["timestamp(3)", "'2027-03-04 05:06:07.12'", '"2027-03-04T05:06:07.12"'],
+  ["timestamptz", "'infinity'", '"infinity"'],
+  ["timestamp", "'0044-03-15 12:00 BC'", '"0044-03-15 12:00:00 BC"'],
+  ["date", "'2027-03-04'", '"2027-03-04"'],
+  ["interval", "'1 month -2 days 0.000001 s'", '"P1M-2DT0.000001S"'],
+  ["jsonb", `'{"a": 12345678901234567890.5}'`, '{"a": 12345678901234567890.5}'],
+  ["int8[]", "'{{1,NULL},{9007199254740993,4}}'", "[[1,null],[9007199254740993,4]]"],
+  [
+    "text[]",
+    String.raw`ARRAY['', 'NULL', NULL, 'a,"b\', '{x}']`,
+    String.raw`["","NULL",null,"a,\"b\\","{x}"]`,
+  ],
+  ["text[]", "'{}'", "[]"],
+  ["int4[]", "'[0:1]={5,6}'", '"[0:1]={5,6}"'],
+  ["jsonb[]", "ARRAY['null'::jsonb, NULL]", '["null",null]'],
+  ["mood", "'ok'", '"ok"', "text"],
+  ["mood[]", "'{ok}'", '["ok"]', "text[]"],
+  ["amount", "7", "7", "int4"],
+  ["int4range", "'[1,3)'", '"[1,3)"', "text"],
+];
+
+it("writes each type exactly, and alike in a snapshot and in a change", async () => {
+  const columns = VALUES.map(([type], at) => `c${at} ${type}`);
+  const insert = (id: number) =>
+    `INSERT INTO typed VALUES (${id}, ${VALUES.map(([, literal]) => literal)})`;
+  const schema = `CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN amount AS int; CREATE TABLE typed (id int PRIMARY KEY, ${columns}); ${insert(1)}`;
+  const test = await sourceCase(world, schema, { tables: ["typed"] });
+  const run = await test.follow();
+  await test.sql(insert(2));
+  await test.untilLines(run, "typed", 2);
+  const fields = VALUES.map(([, , json], at) => `"c${at}":${json}`);
+  const records = await test.records("typed");
+  expect(records.map(({ value }) => `${value}`)).toEqual(
+    [1, 2].map((id) => `{"id":${id},${fields}}`),
+  );
+  const types = {
+    id: "int4",
+    ...Object.fromEntries(VALUES.map(([type, , , header], at) => [`c${at}`, header ?? type])),
+  };
+  for (const record of records)
+    expect(JSON.parse(headerText(record, "ottla.types")!)).toEqual(types);
+});
+
+it("tells JSON's null from SQL's, copies only the listed columns, and takes any name", async () => {
+  const schema = `CREATE SCHEMA "a.B"; CREATE TABLE "a.B"."Order's ""x""" ("Key 2" text, k1 int, doc jsonb, secret text, PRIMARY KEY (k1, "Key 2"))`;
+  const topic = "named";
+  const tables = [
+    { table: `"a.B"."Order's ""x"""`, topic, partitions: 1, columns: ["k1", "Key 2", "doc"] },
+  ];
+  const test = await sourceCase(world, schema, { tables });
+  const run = await test.follow();
+  await test.sql(
+    `INSERT INTO "a.B"."Order's ""x""" VALUES ('a', 1, 'null', 's'), ('b', 1, NULL, 's')`,
+  );
+  await run.until("two records", async () => (await recordsOf(world, topic)).length === 2);
+  expect(
+    (await recordsOf(world, topic)).map((each) => [
+      `${each.key} ${each.value}`,
+      headerText(each, "ottla.json.nulls"),
+    ]),
+  ).toEqual([
+    ['{"k1":1,"Key 2":"a"} {"Key 2":"a","k1":1,"doc":null}', '["doc"]'],
+    ['{"k1":1,"Key 2":"b"} {"Key 2":"b","k1":1,"doc":null}', undefined],
+  ]);
+});
+
+it.each(["DEFAULT", "FULL"])(
+  "keeps a large value that an update omits, with the identity %s",
+  async (identity) => {
+    const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text); ALTER TABLE docs REPLICA IDENTITY ${identity}; INSERT INTO docs VALUES (1, 0, ${LARGE})`;
+    const test = await sourceCase(world, schema, { tables: ["docs"] });
+    const run = await test.follow();
+    const [{ body }] = await test.sql("SELECT body FROM docs");
+    await test.sql(
+      "UPDATE docs SET n = 1; UPDATE docs SET body = 'x' || body; UPDATE docs SET n = 2; UPDATE docs SET id = 2",
+    );
+    await test.untilLines(run, "docs", 6);
+    expect((await test.records("docs")).map(({ value }) => JSON.parse(`${value}`))).toEqual([
+      { id: 1, n: 0, body },
+      { id: 1, n: 1, body },
+      { id: 1, n: 1, body: `x${body}` },
+      { id: 1, n: 2, body: `x${body}` },
+      null,
+      { id: 2, n: 2, body: `x${body}` },
+    ]);
+    expect(run.stderr.includes("omits a large value")).toBe(identity === "DEFAULT");
+  },
+);
+
+it("writes a row above a megabyte, and stops at one above the limit until its column is left out", async () => {
+  const schema =
+    "CREATE TABLE docs (id int PRIMARY KEY, body text); INSERT INTO docs VALUES (1, repeat('x', 3000000))";
+  const test = await sourceCase(world, schema, { tables: ["docs"] });
+  await (await test.follow()).stop();
+  expect((await test.records("docs"))[0]!.value!.length).toBe(3_000_018);
+  await test.sql("INSERT INTO docs VALUES (2, repeat('x', 16000000))");
+  expect(await test.refusal()).toMatch(
+    /the row \{"id":2\} of "public"."docs" takes 16000026 bytes/,
+  );
+  test.describe({ tables: [{ table: "docs", columns: ["id"] }] });
+  await test.follow();
+  expect((await test.lines("docs")).slice(1)).toEqual(['{"id":2} {"id":2}', '{"id":1} {"id":1}']);
+});
+
+it("deletes every key at a TRUNCATE, between the changes around it", async () => {
+  const test = await sourceCase(world, `${ITEMS} INSERT INTO items VALUES (1, 1)`, {
+    tables: ["items"],
+  });
+  const run = await test.follow();
+  await test.sql(
+    "INSERT INTO items VALUES (2, 2); TRUNCATE items; INSERT INTO items VALUES (1, 5)",
+  );
+  await run.until("a second snapshot", () => run.stderr.split("following the changes").length > 2);
+  expect((await test.lines("items")).slice(1)).toEqual([
+    '{"id":2} {"id":2,"n":2}',
+    '{"id":1} null',
+    '{"id":2} null',
+    '{"id":1} {"id":1,"n":5}',
+  ]);
+});
+
+it("follows migrations that change rows without logging them, and skips no change meanwhile", async () => {
+  const schema = `CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE items (id int PRIMARY KEY, n int, mood mood DEFAULT 'ok'); INSERT INTO items VALUES (1, 1), (2, 2)`;
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  let run = await test.follow();
+  for (const migration of [
+    "ALTER TABLE items ADD status text DEFAULT 'new'",
+    "ALTER TABLE items ALTER n TYPE int USING n * 100",
+    "ALTER TABLE items RENAME n TO cents; ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'",
+    "ALTER TABLE items DROP status",
+  ]) {
+    await test.sql(migration);
+    await test.untilEqual(run, "items");
+  }
+  await run.stop();
+  const before = (await test.lines("items")).length;
+  await test.sql(
+    "UPDATE items SET cents = 1 WHERE id = 1; ALTER TABLE items ADD r int DEFAULT 7; UPDATE items SET cents = 2 WHERE id = 1",
+  );
+  run = await test.follow();
+  expect((await test.lines("items")).slice(before)).toEqual([
+    '{"id":1} {"id":1,"cents":1,"mood":"fine"}',
+    '{"id":1} {"id":1,"cents":2,"mood":"fine","r":7}',
+    '{"id":2} {"id":2,"cents":200,"mood":"fine","r":7}',
+  ]);
+  await run.stop();
+  await test.sql("ALTER TABLE items ADD note text; ALTER TYPE mood ADD VALUE 'sad'");
+  expect((await test.follow()).stderr).not.toContain("snapshot");
+});
+
+it("copies a partitioned table as one, with partitions that come and go", async () => {
+  const schema = `CREATE TABLE items (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
+    CREATE TABLE low PARTITION OF items FOR VALUES FROM (0) TO (10); INSERT INTO items VALUES (1, 1), (2, 2)`;
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  const run = await test.follow();
+  for (const change of [
+    "CREATE TABLE high (n int, id int PRIMARY KEY); INSERT INTO high VALUES (5, 11); ALTER TABLE items ATTACH PARTITION high FOR VALUES FROM (10) TO (20)",
+    "UPDATE items SET id = 12 WHERE id = 2; UPDATE high SET n = 6",
+    "TRUNCATE high",
+    "DROP TABLE low",
+  ]) {
+    await test.sql(change);
+    await test.untilEqual(run, "items");
+  }
+});
+
+it("adds a table later, and refills a table or a topic that was created again", async () => {
+  const schema = `${ITEMS} CREATE TABLE more (LIKE items INCLUDING ALL); INSERT INTO items VALUES (1, 1); INSERT INTO more VALUES (7, 7)`;
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  await (await test.follow()).stop();
+  test.describe({ tables: ["items", "more"] });
+  const run = await test.follow();
+  expect([await test.lines("items"), await test.lines("more")]).toEqual([
+    ['{"id":1} {"id":1,"n":1}'],
+    ['{"id":7} {"id":7,"n":7}'],
+  ]);
+  await test.sql(`DROP TABLE items; ${ITEMS} INSERT INTO items VALUES (3, 3)`);
+  await test.untilEqual(run, "items");
+  await world.admin.deleteTopics([`${test.name}.public.more`]);
+  await test.sql("INSERT INTO more VALUES (8, 8)");
+  await test.untilEqual(run, "more");
+});
+
+it("writes Debezium's envelope", async () => {
+  const schema = `CREATE TABLE items (id int PRIMARY KEY, day date, at timestamp, raw bytea, doc jsonb); ALTER TABLE items REPLICA IDENTITY FULL;
+    INSERT INTO items VALUES (1, '1970-01-03', '1969-12-31 23:59:59.5', '\\x00ff', '{"a": 1}')`;
+  const test = await sourceCase(world, schema, { tables: ["items"], format: "debezium" });
+  const run = await test.follow();
+  await test.sql("VACUUM FULL items");
+  await run.until("a second snapshot", () => run.stderr.split("following the changes").length > 2);
+  await test.sql("UPDATE items SET day = NULL; DELETE FROM items");
+  await test.untilLines(run, "items", 4);
+  const row = { id: 1, day: 2, at: -500_000, raw: "AP8=", doc: '{"a": 1}' };
+  const source = {
+    connector: "postgresql",
+    name: test.name,
+    db: test.name,
+    schema: "public",
+    table: "items",
+  };
+  expect((await test.records("items")).map(({ value }) => JSON.parse(`${value}`))).toMatchObject([
+    { op: "r", before: null, after: row, source: { ...source, snapshot: "true" } },
+    {
+      op: "u",
+      before: row,
+      after: { ...row, day: null },
+      source: { ...source, snapshot: "false", txId: expect.any(Number) },
+    },
+    { op: "d", before: { ...row, day: null }, after: null },
+    null,
+  ]);
+});

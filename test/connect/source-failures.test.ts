@@ -209,15 +209,15 @@ it("continues from a state as the first release with connectors stored it", asyn
   if (version >= 180_000)
     await test.sql(`ALTER PUBLICATION ${test.slot} SET (publish_generated_columns = stored)`);
   const [found] =
-    await test.sql(`SELECT lsn - '0/0' AS lsn, system_identifier::text AS system, c.oid, relfilenode, r.oid AS entry
-    FROM pg_create_logical_replication_slot('${test.slot}', 'pgoutput'), pg_control_system(), pg_class c, pg_publication_rel r WHERE relname = 'items'`);
+    await test.sql(`SELECT lsn - '0/0' AS lsn, system_identifier::text AS system, c.oid, relfilenode, r.oid AS entry, p.xmin AS revision
+    FROM pg_create_logical_replication_slot('${test.slot}', 'pgoutput'), pg_control_system(), pg_class c, pg_publication_rel r, pg_publication p WHERE relname = 'items'`);
   const configs = { "cleanup.policy": "compact" };
   const [topic] = await world.admin.createTopics([
     { name: `${test.name}.public.items`, configs },
     { name: `connect.${test.name}.state`, configs },
   ]);
   const facts = [
-    `table ${found.oid} ${found.entry}`,
+    `table ${found.oid} ${found.entry} ${found.revision}`,
     `topic ${topic!.id} 0 -1 row`,
     'key ["id"]',
     "column 1 23 id",

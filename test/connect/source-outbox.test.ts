@@ -17,7 +17,12 @@ it("sends the rows that were there and those that commit, and deletes them", asy
   await test.sql(`INSERT INTO outbox (key, value, headers) VALUES ('k', '2', '{"a": "é", "n": 12345678901234567890}');
     INSERT INTO outbox (value) VALUES ('3'); DELETE FROM outbox WHERE value = '3'`);
   await run.until("all arrive", async () => (await values(test.name)).length === 4);
-  expect((await values(test.name)).toSorted()).toEqual(["1", "2", "3", "4"]);
+  expect((await values(test.name)).toSorted((a, b) => a.localeCompare(b))).toEqual([
+    "1",
+    "2",
+    "3",
+    "4",
+  ]);
   const records = await recordsOf(world, test.name);
   const keyed = records.find(({ key }) => `${key}` === "k")!;
   expect(keyed.headers.map(({ key, value }) => `${key}=${value}`)).toEqual([

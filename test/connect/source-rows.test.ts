@@ -208,6 +208,17 @@ it("follows migrations that change rows without logging them, and skips no chang
   expect((await test.follow()).stderr).not.toContain("snapshot");
 });
 
+it("makes up for the changes that its publication left out for a while", async () => {
+  const test = await sourceCase(world, `${ITEMS} INSERT INTO items VALUES (1, 1)`, {
+    tables: ["items"],
+  });
+  await (await test.follow()).stop();
+  await test.sql(`ALTER PUBLICATION ${test.slot} SET (publish = 'insert')`);
+  await test.sql("UPDATE items SET n = 2");
+  await test.sql((await test.refusal()).match(/ALTER PUBLICATION.*;/)![0]);
+  await test.untilEqual(await test.follow(), "items");
+});
+
 it("copies a partitioned table as one, with partitions that come and go", async () => {
   const schema = `CREATE TABLE items (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
     CREATE TABLE low PARTITION OF items FOR VALUES FROM (0) TO (10); INSERT INTO items VALUES (1, 1), (2, 2)`;
@@ -269,4 +280,21 @@ it("writes Debezium's envelope", async () => {
     { op: "d", before: { ...row, day: null }, after: null },
     null,
   ]);
+});
+
+it("has a stored generated column if PostgreSQL replicates it, and says so otherwise", async () => {
+  const schema =
+    "CREATE TABLE items (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED); ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items VALUES (1)";
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  const run = await test.follow();
+  const [{ has }] = await test.sql(
+    "UPDATE items SET id = 2; SELECT current_setting('server_version_num')::int >= 180000 AS has",
+  );
+  await test.untilLines(run, "items", 3);
+  expect((await test.records("items")).map(({ value }) => JSON.parse(`${value}`))).toEqual([
+    { id: 1, ...(has && { twice: 2 }) },
+    null,
+    { id: 2, ...(has && { twice: 4 }) },
+  ]);
+  expect(run.stderr.includes("its records lack twice")).toBe(!has);
 });

@@ -62,12 +62,13 @@ export function databaseOf(
   return { url, password };
 }
 
-/** With these, a value has one text, whatever the defaults of the server and the user are. */
+/** With these, a value has one text, and a commit is durable, whatever the defaults of the server and the user are. */
 const SESSION = `SELECT set_config(name, value, false) FROM (VALUES
   ('DateStyle', 'ISO, YMD'), ('TimeZone', 'UTC'), ('IntervalStyle', 'iso_8601'), ('lc_monetary', 'C'),
   ('extra_float_digits', '3'), ('bytea_output', 'hex'), ('standard_conforming_strings', 'on'),
   ('row_security', 'off'), ('statement_timeout', '0'), ('transaction_timeout', '0'),
-  ('idle_session_timeout', '0'), ('idle_in_transaction_session_timeout', '0')
+  ('idle_session_timeout', '0'), ('idle_in_transaction_session_timeout', '0'),
+  ('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'))
 ) AS wanted (name, value) JOIN pg_settings USING (name)`;
 
 export interface ConnectOptions {
@@ -76,17 +77,20 @@ export interface ConnectOptions {
   /** Closes the connection, and fails its queries. */
   readonly signal: AbortSignal;
   readonly isReplication?: boolean;
+  /** Default: none. */
+  readonly queryTimeoutMs?: number;
 }
 
 /** A server on another machine must have a valid certificate, unless the URL has an `sslmode`. */
 export async function connect(database: Database, options: ConnectOptions): Promise<Client> {
-  const { isReplication, name, signal } = options;
+  const { isReplication, name, queryTimeoutMs, signal } = options;
   signal.throwIfAborted();
   const config = configOf(database);
   const client = new Client({
     ...config,
     application_name: `ottla connect ${name}`,
     connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
+    query_timeout: queryTimeoutMs,
     keepAlive: true,
     keepAliveInitialDelayMillis: CONNECT_TIMEOUT_MS,
     ...(isReplication && { replication: "database" }),

@@ -27,6 +27,8 @@ import { Tables } from "./tables.ts";
 import { Writer } from "./writer.ts";
 
 const SURVEY_INTERVAL_MS = 3_000;
+/** A query that is sent to a vanished host would otherwise wait for a quarter of an hour. */
+const QUERY_TIMEOUT_MS = 60_000;
 const SNAPSHOT_COMMIT_BYTES = 4 * 2 ** 20;
 /** From this version on, a standby can keep a copy of the slot. */
 const FAILOVER_VERSION = 17;
@@ -52,7 +54,7 @@ export class Capture {
   async run(): Promise<void> {
     const { context, keptTopics, producer, settings, state } = this.#options;
     const client = await this.#connect();
-    const writer = new Writer(producer, state, context.progress);
+    const writer = new Writer(producer, state, context);
     let found = await this.#prepare(client);
     const { server } = found;
     const stream = await this.#connect(true);
@@ -96,7 +98,12 @@ export class Capture {
 
   #connect(isReplication = false, { signal }: Context = this.#options.context): Promise<Client> {
     const { database, name } = this.#options.settings;
-    return connect(database, { name, signal, isReplication });
+    return connect(database, {
+      name,
+      signal,
+      isReplication,
+      ...(!isReplication && { queryTimeoutMs: QUERY_TIMEOUT_MS }),
+    });
   }
 
   /** Checks everything before it changes anything. */
@@ -171,7 +178,6 @@ export class Capture {
     const lag = setInterval(() => {
       progress.lagMs = Math.max(0, Date.now() - changes.currentAtMs - 1_000);
     }, 500);
-    signal.addEventListener("abort", () => clearInterval(lag));
     while (!signal.aborted) {
       await inAttempt(context, async (attempt) => {
         const client = await this.#connect(false, attempt);

@@ -90,6 +90,8 @@ export async function readTables(
 }
 
 export interface Publication {
+  /** Changes with its options, which may have left out changes for a while. */
+  readonly revision: string;
   readonly isOwner: boolean;
   /** Whether it publishes every kind of change, as changes of the listed tables. */
   readonly isComplete: boolean;
@@ -106,7 +108,7 @@ export async function readPublication(
 ): Promise<Publication | undefined> {
   const { rows } = await client.query<{ found: Publication }>(`
     SELECT json_build_object(
-      'isOwner', pg_has_role(pubowner, 'USAGE'),
+      'isOwner', pg_has_role(pubowner, 'USAGE'), 'revision', p.xmin::text,
       'isComplete', pubinsert AND pubupdate AND pubdelete AND pubtruncate AND pubviaroot
         AND coalesce(to_jsonb(p) ->> 'pubgencols', 's') = 's',
       'isOpenEnded', puballtables OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid),

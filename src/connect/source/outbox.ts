@@ -43,7 +43,7 @@ export class Outbox {
   readonly #options: OutboxOptions;
   readonly #existingTopics = new Set<string>();
   #rows: Row[] = [];
-  #refused: [string, string][] = [];
+  #refused: { readonly id: string; readonly error: string }[] = [];
   #xids = new Set<number>();
   #oid = 0;
 
@@ -85,7 +85,7 @@ export class Outbox {
         tuple.reduce((sum, field) => sum + (field?.length ?? 0), 0),
       );
     } catch (thrown) {
-      this.#refused.push([id, (thrown as Error).message]);
+      this.#refused.push({ id, error: (thrown as Error).message });
     }
   }
 
@@ -101,13 +101,10 @@ export class Outbox {
     }
     for (;;) {
       const sent = this.#rows.map(({ id }) => id);
-      state.set("handled", {
-        system,
-        oid: this.#oid,
-        xids: [...this.#xids],
-        sent,
-        refused: this.#refused,
-      });
+      const refused = [...Map.groupBy(this.#refused, ({ error }) => error)].map(
+        ([error, rows]) => [error, rows.map(({ id }) => id)] as const,
+      );
+      state.set("handled", { system, oid: this.#oid, xids: [...this.#xids], sent, refused });
       try {
         await writer.commit();
         break;
@@ -140,15 +137,16 @@ export class Outbox {
   /** Returns whether it found every row. A table that was created again under the name has other rows. */
   async #apply({ oid, refused, sent }: Handled): Promise<boolean> {
     const { client, table } = this.#options;
+    const errors = refused.flatMap(([error, ids]) => ids.map(() => error));
     const isSame = `${escapeLiteral(table)}::regclass = ${oid}::oid`;
     const { rows } = await client.query(
       `WITH deleted AS (DELETE FROM ${table} WHERE id = ANY ($1::int8[]) AND ${isSame} RETURNING 1),
         marked AS (UPDATE ${table} AS o SET error = r.error FROM unnest($2::int8[], $3::text[]) AS r (id, error)
           WHERE o.id = r.id AND ${isSame} RETURNING 1)
       SELECT ((SELECT count(*) FROM deleted) + (SELECT count(*) FROM marked))::int AS found`,
-      [`{${sent}}`, refused.map(([id]) => id), refused.map(([, error]) => error)],
+      [`{${sent}}`, refused.flatMap(([, ids]) => ids), errors],
     );
-    return rows[0].found === sent.length + refused.length;
+    return rows[0].found === sent.length + errors.length;
   }
 
   #byTopic(): Map<string, Row[]> {
@@ -178,7 +176,7 @@ export class Outbox {
     const records = new Set(rows.map(({ record }) => record));
     this.#options.writer.remove(rows[0]!.topic, records);
     this.#rows = this.#rows.filter(({ record }) => !records.has(record));
-    for (const { id } of rows) this.#refused.push([id, cause.message.slice(0, 300)]);
+    for (const { id } of rows) this.#refused.push({ id, error: cause.message.slice(0, 300) });
   }
 }
 

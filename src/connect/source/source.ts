@@ -145,7 +145,7 @@ export class PostgresSource implements Connector {
         state.set("position", undefined);
         for (const key of state.tableKeys())
           state.set(key, { ...state.get(key)!, key: [], facts: [] });
-        await new Writer(producer, state, context.progress).commit();
+        await new Writer(producer, state, context).commit();
         dropped.push("the stored position");
       });
     }

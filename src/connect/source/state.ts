@@ -17,7 +17,8 @@ export interface Handled {
   readonly oid: number;
   readonly xids: readonly number[];
   readonly sent: readonly string[];
-  readonly refused: readonly (readonly [id: string, error: string])[];
+  /** The ids for each reason. */
+  readonly refused: readonly (readonly [error: string, ids: readonly string[]])[];
 }
 
 export type TableKey = "outbox" | `topic ${string}`;

@@ -148,7 +148,8 @@ export function factsOf(
 ): Facts {
   const facts = new Map<string, { isHarmless: boolean }>();
   const add = (fact: string, isHarmless = false) => facts.set(fact, { isHarmless });
-  add(`table ${table.oid} ${publication?.tables.find(({ oid }) => oid === table.oid)?.entry}`);
+  const entry = publication?.tables.find(({ oid }) => oid === table.oid)?.entry;
+  add(`table ${table.oid} ${entry} ${publication?.revision}`);
   // The rows of an outbox are sent as they were inserted.
   if (wanted.topic === undefined) return facts;
   const topic = topics.find(({ name }) => name === wanted.topic);

@@ -1,6 +1,5 @@
 /** Routes each change and each row of a snapshot to its table's topic, or to the outbox. */
 import type { Client } from "pg";
-import { connectorId } from "../../core/model/connectors.ts";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, TypeNames } from "./catalog.ts";
@@ -45,7 +44,8 @@ export class Tables implements Disposable {
     this.#types = new TypeNames(client);
     const { format, name, tables } = settings;
     const isReserved = (topic: string): boolean =>
-      topic.startsWith(connectorId("")) || tables.some((each) => each.topic === topic);
+      /^connect\..+\.(?:state|status|dead-letters)$/.test(topic) ||
+      tables.some((each) => each.topic === topic);
     for (const wanted of tables) {
       if (wanted.topic === undefined) {
         const table = quoteTable(wanted);

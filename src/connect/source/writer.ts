@@ -3,28 +3,29 @@
  * only while it is sent, so a slow database can neither time it out nor hold consumers back.
  */
 import type { Producer, RecordInput } from "../../client/index.ts";
-import type { ConnectorProgress } from "../../core/model/connectors.ts";
+import type { Context } from "../connector.ts";
 import type { SourceState } from "./state.ts";
 
 /** What a record costs in memory and in a batch, beside its key and value. */
 const RECORD_BYTES = 64;
 const SLICE_COUNT = 2_000;
 const SLICES_IN_FLIGHT = 8;
+const SLOW_COMMIT_MS = 3_000;
 
-export type Batches = Iterable<readonly [topic: string, records: readonly RecordInput[]]>;
+type Batches = readonly (readonly [topic: string, records: readonly RecordInput[]])[];
 
 export class Writer {
   readonly #producer: Producer;
   readonly #state: SourceState;
-  readonly #progress: ConnectorProgress;
+  readonly #context: Context;
   readonly #records = new Map<string, RecordInput[]>();
   /** Of what waits for the commit. */
   bytes = 0;
 
-  constructor(producer: Producer, state: SourceState, progress: ConnectorProgress) {
+  constructor(producer: Producer, state: SourceState, context: Context) {
     this.#producer = producer;
     this.#state = state;
-    this.#progress = progress;
+    this.#context = context;
   }
 
   /** `bytes` are those of its key and value. */
@@ -44,8 +45,11 @@ export class Writer {
 
   /** After a rejection it still has the records. */
   async commit(): Promise<void> {
-    await this.#send([...this.#records, [this.#state.topic, this.#state.changes()]]);
-    for (const records of this.#records.values()) this.#progress.recordsCount += records.length;
+    const batches: Batches = [...this.#records, [this.#state.topic, this.#state.changes()]];
+    const slow = setInterval(() => this.#failIfDeleted(batches), SLOW_COMMIT_MS);
+    await this.#send(batches).finally(() => clearInterval(slow));
+    for (const records of this.#records.values())
+      this.#context.progress.recordsCount += records.length;
     this.#state.markCommitted();
     this.#records.clear();
     this.bytes = 0;
@@ -57,6 +61,16 @@ export class Writer {
     await this.#send([[topic, records]], accepted).catch((thrown: unknown) => {
       if (thrown !== accepted) throw thrown;
     });
+  }
+
+  /** The producer would wait two minutes for a deleted topic, which the next attempt creates again. */
+  async #failIfDeleted(batches: Batches): Promise<void> {
+    const topics = batches.flatMap(([topic, records]) => (records.length > 0 ? topic : []));
+    const existing = await this.#context.admin.listTopics({ topics }).catch(() => undefined);
+    const deleted = topics.find((topic) => existing?.every(({ name }) => name !== topic));
+    if (deleted === undefined) return;
+    this.#context.log(`the topic ${deleted} has been deleted`);
+    await this.#producer.close({ timeoutMs: 0 }).catch(() => undefined);
   }
 
   #send(batches: Batches, abortWith?: Error): Promise<void> {

@@ -42,6 +42,7 @@ export class GatewayHost {
       config: this.#config,
     });
     this.#attached = { broker, calls };
+    broker.schemaDemands.loadRegistry = async () => (await this.loadRegistry()).copy;
   }
 
   load(): Promise<Gateway> {

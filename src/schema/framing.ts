@@ -1,17 +1,22 @@
 /** Confluent's wire format: how a record names its schema. */
 
 import { bufferOf } from "../adapters/system/buffer-of.ts";
+import {
+  GUID_BYTES,
+  GUID_MAGIC,
+  ID_BYTES,
+  ID_MAGIC,
+  readGuid,
+  readId,
+  readMessageIndexes,
+  SCHEMA_ID_HEADERS,
+} from "../core/model/schema-frames.ts";
 import { SchemaError } from "../core/model/schema-types.ts";
 
-export const SCHEMA_ID_HEADERS = { key: "__key_schema_id", value: "__value_schema_id" } as const;
+export { ID_BYTES, readId, readMessageIndexes, SCHEMA_ID_HEADERS };
 
 export type SchemaId = { readonly id: number } | { readonly guid: string };
 export type Framed = SchemaId & { readonly payload: Uint8Array };
-
-const ID_MAGIC = 0;
-const GUID_MAGIC = 1;
-export const ID_BYTES = 5;
-const GUID_BYTES = 17;
 
 /** Puts byte 0 and the four-byte id before a payload. */
 export function frame(id: number, payload: Uint8Array): Buffer {
@@ -25,12 +30,6 @@ export function writeId(id: number, bytes: Buffer): Buffer {
   bytes[0] = ID_MAGIC;
   bytes.writeInt32BE(id, 1);
   return bytes;
-}
-
-/** Returns undefined unless the bytes start with byte 0 and an id. */
-export function readId(bytes: Uint8Array): number | undefined {
-  if (bytes[0] !== ID_MAGIC || bytes.length < ID_BYTES) return undefined;
-  return (bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!;
 }
 
 /** Names the schema in a header instead. Protobuf's message indexes move into the header too. */
@@ -64,11 +63,8 @@ function readPrefix(bytes: Uint8Array): Framed | undefined {
   const view = bufferOf(bytes);
   const id = readId(view);
   if (id !== undefined) return { id, payload: view.subarray(ID_BYTES) };
-  if (view[0] !== GUID_MAGIC || view.length < GUID_BYTES) return undefined;
-  const guid = view
-    .toString("hex", 1, GUID_BYTES)
-    .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
-  return { guid, payload: view.subarray(GUID_BYTES) };
+  const guid = readGuid(view);
+  return guid === undefined ? undefined : { guid, payload: view.subarray(GUID_BYTES) };
 }
 
 /** Avro's own encoding of `"bytes"`, which an earlier release wrote: the length, then the bytes. */
@@ -102,24 +98,4 @@ function varints(numbers: readonly number[]): Uint8Array {
     bytes.push(rest);
   }
   return Uint8Array.from(bytes);
-}
-
-export function readMessageIndexes(payload: Uint8Array): {
-  readonly indexes: readonly number[];
-  readonly length: number;
-} {
-  let length = 0;
-  const next = (): number => {
-    for (let value = 0, shift = 0; shift < 28 && length < payload.length; shift += 7) {
-      const byte = payload[length++]!;
-      value |= (byte & 0x7f) << shift;
-      if (byte > 0x7f) continue;
-      if (value % 2 === 0) return value / 2;
-      break;
-    }
-    throw new SchemaError("UNDECODABLE", "the record does not start with Protobuf message indexes");
-  };
-  const indexes: number[] = [];
-  for (let count = next(); count > 0; count--) indexes.push(next());
-  return { indexes: indexes.length === 0 ? [0] : indexes, length };
 }

@@ -73,6 +73,16 @@ test("serializers of a module start with empty caches in each process", async ()
   });
 });
 
+test("a topic can demand a schema of the run's registry", async () => {
+  const configs = { "confluent.value.schema.validation": "true" };
+  await simulate({ brokers: 1, topics: [{ name: "t", configs }] }, async (sim) => {
+    const write = avroSerializer(new SchemaRegistry({ url }), { schema: '"string"' });
+    const producer = new Producer(sim.clientOptions);
+    await producer.send({ topic: "t", value: await write("a", { topic: "t" }) });
+    await expect(producer.send({ topic: "t", value: "a" })).rejects.toThrow("has no schema id");
+  });
+});
+
 test("other state in a module needs checkDeterminism: false", async () => {
   let count = 0;
   const play = (sim: Simulation) => sim.log(`${count++}`);

@@ -67,7 +67,7 @@ const MISSING_FEATURES: readonly Reason[] = [
 const DETAILS: readonly Reason[] = [
   {
     api: ["CreateTopics", "DescribeConfigs"],
-    path: /configs\[(backup\.enable|leader\.acks\.enable|share\.(paused|retention\..*|retry\..*))\]$/,
+    path: /configs\[(backup\.enable|confluent\..*|leader\.acks\.enable|share\.(paused|retention\..*|retry\..*))\]$/,
     kafka: /^absent$/,
     because: "Ottla also describes its own settings",
   },

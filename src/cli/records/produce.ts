@@ -32,6 +32,7 @@ import {
   deduplicationOf,
   withDeduplication,
 } from "./produce-deduplication.ts";
+import { demandingReader } from "./produce-demand.ts";
 import {
   checkFiles,
   type Input,
@@ -83,7 +84,7 @@ const DELIVERY_TIMEOUT_MS = 120_000;
  * Longer than a failover, but short enough to print the summary before `docker stop` kills the process.
  */
 const STOP_WAIT_MS = 8_000;
-/** A lookup that only decides about a warning. It ends before `STOP_WAIT_MS`. */
+/** A lookup that the writes can do without. It ends before `STOP_WAIT_MS`. */
 const LOOKUP_WAIT_MS = 3_000;
 const FAILURES_SHOWN = 100;
 
@@ -187,7 +188,10 @@ async function produce(topic: string, files: readonly string[], command: Command
   checkDeduplication(options);
   if (options.confirm !== true) refuseDoubts([pastTimeDoubt(options.at, Date.now())]);
   await checkFiles(files);
-  const reader = await withSchemas(plain, options, command);
+  const encoding = await withSchemas(plain, options, command);
+  const timeoutMs = Math.min(LOOKUP_WAIT_MS, options.timeoutMs);
+  const demanding = await demandingReader(encoding, topic, { ...options, timeoutMs });
+  const reader = demanding ?? encoding;
   const { Producer } = await import("../../client/index.ts");
   const { CountedSends } = await import("../../client/producer/counted-sends.ts");
   await using producer = new Producer({
@@ -208,7 +212,7 @@ async function produce(topic: string, files: readonly string[], command: Command
   }
   const run = new ProduceRun(producer, { topic, options, isTyped, CountedSends });
   onStopSignals({ onStop: () => run.interrupt() });
-  await run.check(files, reader);
+  await run.check(files, reader, demanding !== undefined || canHaveBadLines(options));
   for (const file of files) await run.read(file, reader);
   return await run.finish();
 }
@@ -312,9 +316,9 @@ class ProduceRun {
    * Stops the run before it writes if a file has a bad line, or names a partition that the topic does not
    * have. Running a corrected file would otherwise write its other lines twice.
    */
-  async check(files: readonly string[], reader: RecordReader): Promise<void> {
+  async check(files: readonly string[], reader: RecordReader, mayBeBad: boolean): Promise<void> {
     const { input, keepPartitions = false, skipInvalid = false } = this.#options;
-    const checksLines = !skipInvalid && canHaveBadLines(this.#options);
+    const checksLines = !skipInvalid && mayBeBad;
     if (!checksLines && !keepPartitions) return;
     try {
       if (keepPartitions) {

@@ -1,6 +1,7 @@
 /** The messages of the Admin's topic calls, and descriptions that wait for a new topic. */
 
 import { OttlaError } from "../../core/model/errors.ts";
+import type { RecordPart } from "../../core/model/schema-frames.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import type { TopicMessage, UnaryCalls } from "../cluster/messages.ts";
@@ -101,6 +102,7 @@ export async function deleteTopics(
 }
 
 export function describedTopic({
+  demandsSchema,
   id,
   name,
   partitions,
@@ -110,6 +112,7 @@ export function describedTopic({
     name,
     id,
     ...(rewindEpoch > 0 && { rewindEpoch }),
+    ...(demandsSchema.length > 0 && { demandsSchema: demandsSchema as readonly RecordPart[] }),
     partitions: partitions
       .map((each) => ({
         partition: each.partition,

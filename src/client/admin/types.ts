@@ -142,6 +142,8 @@ export interface TopicDescription {
    * used again. Absent if none has.
    */
   readonly rewindEpoch?: number;
+  /** The parts of a record that must name a registered schema. Absent if the topic demands none. */
+  readonly demandsSchema?: readonly ("key" | "value")[];
   /** Ordered by partition number. */
   readonly partitions: readonly PartitionDescription[];
 }

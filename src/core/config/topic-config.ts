@@ -1,5 +1,6 @@
 /** A topic's effective configuration: its override, else the broker's value, else the default. */
 import type { Compression } from "../model/compression.ts";
+import type { SchemaDemand } from "../model/schema-demand.ts";
 
 /** How a tiered topic moves its records to the object store. */
 export interface Tiering {
@@ -41,6 +42,7 @@ export interface TopicConfig {
   /** -1 means unlimited. */
   readonly retentionBytes: number;
   readonly retentionMs: number;
+  readonly schemaDemand?: SchemaDemand | undefined;
   readonly segmentBytes: number;
   readonly segmentMs: number;
   /** Set only if the topic is tiered; see `tieringOf`. */

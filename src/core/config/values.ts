@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { schemaDemandOf } from "../model/schema-demand.ts";
 import {
   actingValue,
   type ConfigDefinition,
@@ -205,6 +206,7 @@ export function effectiveTopicConfig(sources: ConfigSources): TopicConfig {
     minInsyncReplicas: number("min.insync.replicas"),
     retentionBytes: number("retention.bytes"),
     retentionMs: Math.max(-1, number("retention.ms")),
+    schemaDemand: schemaDemandOf(text),
     segmentBytes:
       internalSegmentBytes === null ? number("segment.bytes") : Number(internalSegmentBytes),
     segmentMs: number("segment.ms"),

@@ -111,6 +111,9 @@ export const SCHEDULE_REVISIONS_METADATA_VERSION = 14;
 /** One record of `__scheduled` keeps the deduplication ids of several delivered records. */
 export const SHARED_EXPIRY_METADATA_VERSION = 14;
 
+/** The settings with which a topic demands a schema. An older leader would not enforce them. */
+export const SCHEMA_DEMANDS_METADATA_VERSION = 14;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

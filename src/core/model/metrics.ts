@@ -211,6 +211,10 @@ export const COUNTERS = {
     help: "Malformed records of _schemas that the schema registry skipped.",
     labels: [],
   },
+  ottla_registry_refused_records_total: {
+    help: "Records that this broker refused because they did not name a schema that their topic demands.",
+    labels: [],
+  },
   ottla_http_requests_total: {
     help: "Requests to the HTTP APIs, except metrics and health checks.",
     labels: ["route", "status"],

@@ -43,6 +43,8 @@ export interface SchemaDescription {
   readonly unresolved?: readonly string[];
   /** The full name of the Avro type or of the first Protobuf message, or JSON Schema's title. */
   readonly name: string | undefined;
+  /** Protobuf only: each message's full name, by its indexes joined with commas. */
+  readonly messageNames?: Readonly<Record<string, string>> | undefined;
   /** Protobuf only: `normalized` without the entry types of maps, if that moves a message. */
   readonly withoutMapEntries?: string | undefined;
   /** Protobuf only: the base64 `FileDescriptorProto`. */

@@ -3,6 +3,7 @@
 import type { TopicConfig } from "../config/topic-config.ts";
 import { OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
+import type { SchemaDemand } from "../model/schema-demand.ts";
 
 export interface TopicRules {
   /** The topic is compacted: a record without a key could never be superseded. */
@@ -12,6 +13,7 @@ export interface TopicRules {
   /** Inclusive range of allowed timestamps, in ms. */
   readonly minTimestamp: number;
   readonly maxTimestamp: number;
+  readonly schemaDemand?: SchemaDemand | undefined;
 }
 
 /** A header may have two bytes, and every reader makes an object for each. */
@@ -28,6 +30,7 @@ export function topicRules(config: TopicConfig, nowMs: number, jumpMs: number): 
     maxMessageBytes: config.maxMessageBytes,
     minTimestamp: nowMs + Math.min(0, jumpMs) - limit(config.messageTimestampBeforeMaxMs),
     maxTimestamp: nowMs + Math.max(0, jumpMs) + limit(config.messageTimestampAfterMaxMs),
+    schemaDemand: config.schemaDemand,
   };
 }
 

@@ -15,6 +15,7 @@ import {
   type TopicRules,
   tooManyHeaders,
 } from "./record-rules.ts";
+import { encodedRefusal, type SchemaRule, skipField } from "./schema-rule.ts";
 
 /** The timestamp of a record that has none. No limit applies to it. */
 export const NO_TIMESTAMP = -1;
@@ -29,6 +30,7 @@ export interface RecordRules extends Partial<TopicRules> {
   readonly refusesDeduplication?: boolean;
   /** Of one record, if the batch is compressed. */
   readonly maxDecompressedBytes?: number | undefined;
+  readonly schemas?: SchemaRule;
 }
 
 export interface RecordError {
@@ -39,6 +41,8 @@ export interface RecordError {
 /** The batch is well formed, but some of its records break a rule of the topic (KIP-467). */
 export class RecordsRefused extends OttlaError {
   recordErrors: readonly RecordError[] = [];
+  /** The records that lack the schema which the topic demands. */
+  schemaErrorsCount = 0;
 }
 
 /** Scans an uncompressed records section in steps, so that the caller can yield between them. */
@@ -50,6 +54,7 @@ export class RecordScan {
   readonly #rules: RecordRules;
   readonly #errors: RecordError[] = [];
   #errorsCount = 0;
+  #schemaErrorsCount = 0;
   /** The first record with a timestamp out of range, and the setting that it breaks. */
   #badTimestamp: (RecordError & { readonly field: string }) | undefined;
   #index = 0;
@@ -70,6 +75,7 @@ export class RecordScan {
     const reader = this.#reader;
     const { baseTimestamp, recordsCount } = this.#batch.header;
     const { keysRequired, minTimestamp = -Infinity, maxTimestamp = Infinity } = this.#rules;
+    const { schemas } = this.#rules;
     const maxBytes =
       compressionOf(this.#batch.header) === "none"
         ? Infinity
@@ -90,6 +96,8 @@ export class RecordScan {
         }
         if (reader.varint() !== index) this.hasDenseOffsets = false;
         const timestamp = baseTimestamp + delta;
+        const keyAt = reader.position;
+        const errorsCount = this.#errorsCount;
         if (!skipField(reader) && keysRequired === true) this.#refuse(index, NO_KEY);
         else if (timestamp < minTimestamp || timestamp > maxTimestamp) {
           if (timestamp !== NO_TIMESTAMP) this.#refuseTimestamp(index, timestamp);
@@ -106,6 +114,10 @@ export class RecordScan {
           this.#refuse(index, STRAY_HEADER);
         }
         if (headersCount < 0 || reader.position !== end) throw new RangeError("record length");
+        if (schemas !== undefined && this.#errorsCount === errorsCount) {
+          const refusal = encodedRefusal(schemas, reader.bytes, keyAt);
+          if (refusal !== undefined) this.#refuseSchema(index, refusal);
+        }
       }
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
@@ -137,6 +149,11 @@ export class RecordScan {
     this.#errors.push({ batchIndex, message });
   }
 
+  #refuseSchema(batchIndex: number, message: string): void {
+    const isDetailed = this.#schemaErrorsCount++ < DETAILED_ERRORS_COUNT;
+    this.#refuse(batchIndex, isDetailed ? message : "the record lacks the topic's schema");
+  }
+
   #refuseTimestamp(batchIndex: number, timestamp: number): void {
     if (this.#badTimestamp !== undefined && this.#errorsCount >= DETAILED_ERRORS_COUNT) {
       this.#refuse(batchIndex, "the record's timestamp is out of range");
@@ -162,6 +179,7 @@ export class RecordScan {
         ? new RecordsRefused("INVALID_RECORD", message)
         : new RecordsRefused("INVALID_TIMESTAMP", message, { field: bad.field });
     refused.recordErrors = this.#errors;
+    refused.schemaErrorsCount = this.#schemaErrorsCount;
     throw refused;
   }
 }
@@ -189,13 +207,6 @@ function skipHeaders(reader: Reader, count: number): boolean {
     skipField(reader);
   }
   return isFound;
-}
-
-/** False if the field is null. */
-function skipField(reader: Reader): boolean {
-  const size = reader.varint();
-  if (size > 0) reader.skip(size);
-  return size >= 0;
 }
 
 function bigVarlong(bytes: Uint8Array, from: number): bigint {

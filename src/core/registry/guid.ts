@@ -2,6 +2,7 @@
 
 import { isObject } from "../base/is-object.ts";
 import { compareText } from "../base/text.ts";
+import { formatGuid } from "../model/schema-frames.ts";
 import { annotationsText } from "./identity.ts";
 import type { Content, Hash, JsonObject } from "./types.ts";
 
@@ -21,10 +22,6 @@ export function guidOf(content: Content, hash: Hash): string {
 /** An earlier release hashed metadata and rules as JSON, and records may carry that GUID. */
 export function formerGuidOf(content: Content, hash: Hash): string {
   return digest(content, hash, [annotationsText(content)]);
-}
-
-export function formatGuid(hex: string): string {
-  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
 function digest({ references, schema }: Content, hash: Hash, annotations: Part[]): string {

@@ -4,8 +4,8 @@
  */
 
 import { isObject } from "../base/is-object.ts";
+import { formatGuid } from "../model/schema-frames.ts";
 import { SCHEMA_TYPES } from "../model/schema-types.ts";
-import { formatGuid } from "./guid.ts";
 import { joinSubject, qualify, splitSubject } from "./subjects.ts";
 import {
   type Config,

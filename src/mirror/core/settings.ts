@@ -6,6 +6,7 @@ import {
 } from "../../core/config/definitions.ts";
 import { consequenceOf } from "../../core/config/keys/consequences.ts";
 import { itemErrorOf } from "../../core/metadata/decide/decision.ts";
+import { demandedPartOf, strategyKey } from "../../core/model/schema-demand.ts";
 import type { Settings } from "../../server/backup/restore/core/topic-settings.ts";
 import type { SourceSettings } from "../source/source.ts";
 
@@ -39,7 +40,7 @@ export function copiedSettings(source: SourceSettings): CopiedSettings {
     // A broker takes any negative value for unlimited, and a topic only -1.
     const given = key.startsWith("retention.") && Number(value) < 0 ? "-1" : value;
     const taken = withinLimits(key, given);
-    const refusal = refusalOf(key, taken);
+    const refusal = refusalOf(key, taken) ?? strategyRefusal(key, source);
     if (refusal !== undefined) {
       notes.push(`${key}=${value} is not copied: ${refusal}`);
       continue;
@@ -99,6 +100,13 @@ export function isOfOttla(source: SourceSettings): boolean {
 function withinLimits(key: string, value: string): string {
   if (key === "segment.bytes") return `${Math.max(Number(value), LEAST_SEGMENT_BYTES)}`;
   return actingValue("topic", key, value);
+}
+
+/** With the default strategy in place of a custom one, the promoted topic would refuse its producers. */
+function strategyRefusal(key: string, source: SourceSettings): string | undefined {
+  const part = demandedPartOf(key);
+  const strategy = part && source.get(strategyKey(part));
+  return strategy && refusalOf(strategyKey(part), strategy.value);
 }
 
 function refusalOf(key: string, value: string): string | undefined {

@@ -47,6 +47,9 @@ export const PROTOBUF: Format<ProtobufSchema> = {
         ? print({ sorted: true, withoutMapEntries: true })
         : undefined,
       name: messages[0]?.type.typeName,
+      messageNames: Object.fromEntries(
+        messages.map(({ indexes, type }) => [indexes.join(), type.typeName]),
+      ),
       serialized: Buffer.from(bytes).toString("base64"),
     };
   },

@@ -97,6 +97,7 @@ import { Partitions } from "../operations/partitions.ts";
 import { ProduceService } from "../operations/produce/produce.ts";
 import type { ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
 import { ProducerIds } from "../operations/produce/producer-ids.ts";
+import { SchemaDemands } from "../operations/produce/schema-demands.ts";
 import { SCHEMAS_TOPIC, SchemaLog } from "../operations/schema-log.ts";
 import { type FoundTopic, Topics } from "../operations/topics.ts";
 import { Traffic } from "../operations/traffic.ts";
@@ -134,6 +135,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
 
   readonly brokerId: BrokerId;
   readonly schemaLog: SchemaLog;
+  readonly schemaDemands: SchemaDemands;
   readonly audit: Audit;
   /** Undefined without an object store. */
   readonly tiering: Tiering | undefined;
@@ -195,7 +197,11 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
       writeOffsetsMarker: (leader, marker) => this.#groups.writeMarker(leader, marker),
     });
     const { links, permissions, permits } = this.#partitionTransactions;
+    this.schemaDemands = new SchemaDemands(ports, (caller, subject) =>
+      this.as(caller).allows("read", "subject", subject),
+    );
     this.#produceService = new ProduceService(ports, {
+      demands: this.schemaDemands,
       holdRefusal: (partition) => this.#queues.holds.held.writeRefusal(partition),
       nextProducerId: () => image().nextProducerId,
       permits,
@@ -272,6 +278,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     lifecycle.onHandover = () => this.#shares.handOver();
     this.#schedules = new Schedules(ports, {
       access: this.#guard.owners,
+      demands: this.schemaDemands,
       lifecycle,
       barrier,
       partitions: this.#partitions,

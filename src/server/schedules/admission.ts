@@ -23,6 +23,7 @@ import { type Batch, isTransactional, withRecordsSection } from "../../core/reco
 import { RecordCursor } from "../../core/record/record-cursor.ts";
 import { RecordsRefused } from "../../core/record/record-scan.ts";
 import { BatchBuilder } from "../../core/record/records.ts";
+import { fieldsRefusal } from "../../core/record/schema-rule.ts";
 import type { Candidate } from "../../core/schedule/batch-decision.ts";
 import {
   type Change,
@@ -48,6 +49,7 @@ import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Caller } from "../operations/caller.ts";
 import type { MetadataBarrier } from "../operations/metadata-barrier.ts";
+import type { SchemaDemands } from "../operations/produce/schema-demands.ts";
 import { SCHEMAS_TOPIC } from "../operations/schema-log.ts";
 import type { ReplicaName } from "../storage/log-api.ts";
 
@@ -56,6 +58,7 @@ export interface AdmissionOptions {
   readonly image: () => MetadataImage;
   readonly topicConfig: (topic: string) => TopicConfig;
   readonly barrier: Pick<MetadataBarrier, "pass">;
+  readonly demands: SchemaDemands;
   readonly now: TimeBounds;
   /** The end of the log. */
   readonly firstSerial: number;
@@ -70,6 +73,8 @@ interface Target {
   readonly readOnly: OttlaError | undefined;
   /** By partition, for those that have a record. */
   readonly lanes: Map<number, string>;
+  /** If the topic demands a schema, the records that are to be delivered, by their index. */
+  readonly unchecked: Map<number, Content>;
   mayDeduplicate: boolean;
 }
 
@@ -99,7 +104,15 @@ export class Admission {
   }
 
   /** Rejects with `RecordsRefused` at the first record that cannot be scheduled. */
-  read(batch: Batch): Promise<Candidate[]> {
+  async read(batch: Batch): Promise<Candidate[]> {
+    const candidates = await this.#decode(batch);
+    for (const [topic, target] of this.#targets) {
+      if (target.unchecked.size > 0) await this.#checkSchemas(topic, target);
+    }
+    return candidates;
+  }
+
+  #decode(batch: Batch): Promise<Candidate[]> {
     const { codecs, memory, turns } = this.#ports;
     return memory.inflate(batch.bytes.length, async (maxBytes) => {
       const cursor = new RecordCursor(batch.header, await openBatch(batch, codecs, maxBytes));
@@ -116,6 +129,7 @@ export class Admission {
           }
           const each = this.#candidateOf(request, content, target, index);
           candidates.push(each);
+          if (target.config.schemaDemand && each.timing) target.unchecked.set(index, content);
           sizeBytes += each.key.length + each.content.length + (each.timing?.lane.length ?? 0);
         } catch (thrown) {
           throw refusalOfRecord(index, thrown);
@@ -149,6 +163,22 @@ export class Admission {
     throw refusal(`the cron expression ${JSON.stringify(cron)} matches no future time`);
   }
 
+  async #checkSchemas(topic: string, { config, unchecked }: Target): Promise<void> {
+    const { caller, demands } = this.#options;
+    const demand = config.schemaDemand;
+    if (caller === undefined || demand === undefined) return;
+    // Every record is visited, so that one wait covers all of their schemas.
+    const [first, ...others] = await demands.check({ topic, demand, caller }, (rule) =>
+      [...unchecked].flatMap(([index, content]) => {
+        const message = fieldsRefusal(rule, content);
+        return message === undefined ? [] : { index, message };
+      }),
+    );
+    if (first === undefined) return;
+    demands.count(1 + others.length);
+    throw refusalOfRecord(first.index, refusal(`topic ${topic}: ${first.message}`));
+  }
+
   async #newTarget(request: ScheduleRequest): Promise<Target> {
     const { topic } = request;
     this.#checkRight(topic);
@@ -158,6 +188,7 @@ export class Admission {
       config: this.#options.topicConfig(topic),
       readOnly: readOnlyError(this.#options.image(), image.id),
       lanes: new Map(),
+      unchecked: new Map(),
       mayDeduplicate: false,
     };
     this.#targets.set(topic, target);

@@ -19,7 +19,7 @@ import { StoredState, type StoredStateOptions } from "./stored-state.ts";
 
 export interface IntakeOptions
   extends StoredStateOptions,
-    Pick<AdmissionOptions, "barrier" | "topicConfig"> {
+    Pick<AdmissionOptions, "barrier" | "demands" | "topicConfig"> {
   readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
   readonly scheduler: () => Scheduler | undefined;
 }
@@ -126,7 +126,7 @@ export class Intake {
 
   /** No other client's batch is appended between this call and the append of its result. */
   async #admit(write: Write, batch: Batch): Promise<Admitted> {
-    const { barrier, image, leader, topicConfig } = this.#options;
+    const { barrier, demands, image, leader, topicConfig } = this.#options;
     const { acks, caller, timeoutMs, writeRefusal } = write.one;
     const deadlineMs = write.arrivedMs + (acks === 0 ? UNACKNOWLEDGED_WAIT_MS : timeoutMs);
     const stored = this.#stored;
@@ -139,6 +139,7 @@ export class Intake {
       firstSerial: leader.log.logEndOffset,
       barrier,
       caller,
+      demands,
       image,
       now,
       topicConfig,

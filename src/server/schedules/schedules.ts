@@ -16,6 +16,7 @@ import type { Ports } from "../../ports/ports.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
 import type { Partitions } from "../operations/partitions.ts";
 import type { ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import type { SchemaDemands } from "../operations/produce/schema-demands.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 import type { ReplicaHost } from "../replication/replica-host.ts";
 import type { PartitionLog } from "../storage/log-api.ts";
@@ -31,6 +32,7 @@ export interface SchedulesOptions
   extends Pick<BrokerServices, "access" | "barrier" | "newProducerId" | "send"> {
   readonly lifecycle: Pick<Lifecycle, "config" | "configs" | "loader" | "logs" | "replicas">;
   readonly partitions: Partitions;
+  readonly demands: SchemaDemands;
   readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
 }
 
@@ -162,12 +164,12 @@ export class Schedules implements ScheduleApi {
   }
 
   #intakeOf(leader: LeaderReplica): Intake {
-    const { produce } = this.#options;
+    const { demands, produce } = this.#options;
     const index = () => this.#replicas.get(leader.name.partition)?.index;
     const scheduler = () => this.#replicas.get(leader.name.partition)?.scheduler;
     const intake =
       this.#intakes.get(leader) ??
-      new Intake(this.#ports, { leader, index, scheduler, produce, ...this.#broker });
+      new Intake(this.#ports, { leader, index, scheduler, produce, demands, ...this.#broker });
     this.#intakes.set(leader, intake);
     return intake;
   }

@@ -7,6 +7,7 @@ export const startProductionBroker: StartBroker = async (ports, config) => {
   return {
     api,
     as: (caller) => api.as(caller),
+    schemaDemands: api.schemaDemands,
     quorum: () => api.quorumStatus(),
     isReady: () => api.health().ready,
     stop: () => api.shutdown(),

@@ -6,6 +6,7 @@
 import type { Prng } from "../../core/base/prng.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import type { RegistryCopy } from "../../server/operations/produce/schema-demands.ts";
 import { openSimGrpcListener, type SimListener } from "../transport/sim-grpc-listener.ts";
 import { SimNetwork } from "../world/network/sim-network.ts";
 import { SimBucket } from "../world/objects/sim-bucket.ts";
@@ -34,6 +35,8 @@ const RESTART_MS = [200, 2_000] as const;
 export class SimCluster {
   readonly world: World;
   readonly network: SimNetwork;
+  /** Where brokers look up the schemas that topics demand. */
+  registry: (() => Promise<RegistryCopy>) | undefined;
   readonly #brokers: SimBroker[] = [];
   readonly #configOf: (id: number) => BrokerConfig;
   readonly #prng: Prng;
@@ -92,6 +95,8 @@ export class SimCluster {
     this.launch(process, config).then(
       (started) => {
         if (!incarnation.alive) return;
+        if (this.registry && started.schemaDemands)
+          started.schemaDemands.loadRegistry = this.registry;
         broker.running = this.wrap(started, incarnation);
         this.note(`broker ${broker.id} has started`);
         this.listen(broker.running, process, config).then(

@@ -13,6 +13,7 @@ import { runJob } from "../../schema/run-job.ts";
 import { SchemaWorker } from "../../schema/worker.ts";
 import type { BrokerAccess, CallerApi } from "../../server/access/caller-api.ts";
 import { internalCaller } from "../../server/operations/caller.ts";
+import type { RegistryCopy } from "../../server/operations/produce/schema-demands.ts";
 import type { SchemaLog } from "../../server/operations/schema-log.ts";
 import type { SimCluster } from "../cluster/sim-cluster.ts";
 import { SimNode } from "../world/sim-node.ts";
@@ -45,6 +46,10 @@ export class SimRegistry {
       worker: new SchemaWorker(ports.timers, {}, { run: async (job) => runJob(job), close() {} }),
       interBrokerListenerName: NAME,
     });
+  }
+
+  get copy(): RegistryCopy {
+    return this.#registry.copy;
   }
 
   /** Resolves and rejects as the client's `request` does. */

@@ -56,6 +56,7 @@ export class Stage {
     this.world = new World(seed);
     this.timeline = new Timeline(this.world);
     this.cluster = new SimCluster(this.world, (id) => defaultBrokerConfig(id, settings));
+    this.cluster.registry = async () => this.registry.copy;
     while (this.#nodes.length < settings.brokersCount) {
       const broker = this.cluster.addBroker();
       broker.node.onLog = (line) => this.#noteLeader(line);

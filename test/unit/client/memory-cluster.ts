@@ -230,6 +230,7 @@ export class MemoryCluster implements Transport {
           name,
           id: this.#topicIds.get(name) ?? "",
           error: partitions === undefined ? missing : null,
+          demandsSchema: [],
           partitions: (partitions ?? []).map(({ leader, leaderEpoch }, partition) => ({
             partition,
             leader,

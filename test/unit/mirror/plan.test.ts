@@ -40,6 +40,21 @@ it("copies inherited retention, never durability, and says what differs", () => 
   ]);
 });
 
+it("copies a demand for a schema only together with its strategy", () => {
+  const strategy = "io.confluent.kafka.serializers.subject.RecordNameStrategy";
+  const known = {
+    "confluent.key.schema.validation": "true",
+    "confluent.key.subject.name.strategy": strategy,
+  };
+  const custom = {
+    "confluent.value.schema.validation": "true",
+    "confluent.value.subject.name.strategy": "com.example.Strategy",
+  };
+  const { notes, settings } = copiedSettings(described({ ...known, ...custom }));
+  expect(settings).toEqual(known);
+  expect(notes.map((text) => text.split("=")[0])).toEqual(Object.keys(custom));
+});
+
 it("raises delete.retention.ms only once the mirror has caught up", () => {
   const raised = { ...pair, settings: described(compacted(900)) };
   expect(followRequest(raised, options, false)).toBeUndefined();

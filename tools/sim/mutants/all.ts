@@ -36,6 +36,7 @@ import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESTART_MUTANTS } from "./restart-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
+import { SCHEMA_DEMAND_MUTANTS } from "./schema-demand-mutants.ts";
 import { SET_ASIDE_MUTANTS } from "./set-aside-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import {
@@ -92,6 +93,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DEDUPLICATION_MUTANTS,
   ...SCHEDULE_MUTANTS,
   ...LIMIT_MUTANTS,
+  ...SCHEMA_DEMAND_MUTANTS,
   ...BACKOFF_MUTANTS,
   ...PROGRESS_MUTANTS,
   ...STREAMS_MUTANTS,

@@ -25,6 +25,7 @@ import {
 import { retryAfterTruncation } from "./clients/retry-after-truncation.ts";
 import { SCHEDULE_ROUTING_SCENARIOS } from "./clients/schedule-routing.ts";
 import { SCHEDULE_SCENARIOS } from "./clients/schedules.ts";
+import { SCHEMA_DEMAND_SCENARIOS } from "./clients/schema-demands.ts";
 import { sdkProducer } from "./clients/sdk-producer.ts";
 import { SEEK_SCENARIOS } from "./clients/seeks.ts";
 import { REPAIR_SCENARIOS } from "./controller/auto-repair.ts";
@@ -246,6 +247,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...SCHEDULE_SCENARIOS,
   ...SCHEDULE_ROUTING_SCENARIOS,
   ...LIMIT_SCENARIOS,
+  ...SCHEMA_DEMAND_SCENARIOS,
   ...BACKOFF_SCENARIOS,
   ...PROGRESS_SCENARIOS,
   ...HANDED_ON_SCENARIOS,

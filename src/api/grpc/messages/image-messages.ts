@@ -3,12 +3,15 @@
 import type { QuorumDescription, QuorumMember } from "../../../core/metadata/commands.ts";
 import type {
   BrokerRegistration,
+  MetadataImage,
   PartitionImage,
   TopicImage,
 } from "../../../core/metadata/image.ts";
 import { endpointOf } from "../../../core/metadata/image.ts";
+import { configResource } from "../../../core/metadata/image-configs.ts";
 import { machineOf } from "../../../core/metadata/machines.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
+import { demandedParts } from "../../../core/model/schema-demand.ts";
 import type { Out } from "../../../gen/ottla.codecs.js";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { LeaderHint } from "../../../server/operations/leader-hint.ts";
@@ -44,7 +47,12 @@ export function brokerMessages(
   });
 }
 
-export function topicMessage(topic: TopicImage, live: ReadonlySet<BrokerId>): Out.Topic {
+export function topicMessage(
+  { configs }: MetadataImage,
+  topic: TopicImage,
+  live: ReadonlySet<BrokerId>,
+): Out.Topic {
+  const own = configs.get(configResource("topic", topic.name));
   return {
     name: topic.name,
     id: topic.id,
@@ -52,6 +60,7 @@ export function topicMessage(topic: TopicImage, live: ReadonlySet<BrokerId>): Ou
       ...topic.partitions.map(({ removing, replicas }) => replicas.length - removing.length),
     ),
     rewindEpoch: topic.rewind?.epoch,
+    demandsSchema: own && demandedParts((key) => own.get(key) ?? ""),
     partitions: topic.partitions.map((partition, index) =>
       partitionMessage(index, partition, live),
     ),

@@ -105,7 +105,7 @@ async function metadata(
     topics: [...found, ...all].map((topic) =>
       "code" in topic
         ? { name: topic.name, error: errorMessage(topic) }
-        : topicMessage(topic, liveIds),
+        : topicMessage(image, topic, liveIds),
     ),
     nowMs: request.includeTime ? Math.floor(ports.clock.wallMs()) : null,
     isTimeUnconfirmed: (request.includeTime && ports.clock.isUnconfirmed) || null,

@@ -18,6 +18,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { TopicRules } from "../../../core/record/record-rules.ts";
+import { fieldsRefusal } from "../../../core/record/schema-rule.ts";
 import { identityKey } from "../../../core/security/identity.ts";
 import type { GatewayDown, GatewayUp, TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { PeerAddress, PeerStream } from "../../../ports/peer-network.ts";
@@ -25,6 +26,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { ProbedReplica, ReplicaProbe } from "../../../ports/replica-probe.ts";
 import type { BrokerAccess } from "../../../server/access/caller-api.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
+import type { SchemaDemands } from "../../../server/operations/produce/schema-demands.ts";
 import { ClientPool } from "./client-pool.ts";
 import { GatewayConnection } from "./connection.ts";
 import { Filters } from "./filters/filters.ts";
@@ -42,7 +44,10 @@ import { Throttles } from "./throttles.ts";
 export type Acks = "all" | 1 | 0;
 
 export interface GatewayOptions {
-  readonly broker: BrokerAccess & { topicRules(topic: string): TopicRules | undefined };
+  readonly broker: BrokerAccess & {
+    readonly schemaDemands: SchemaDemands;
+    topicRules(topic: string): TopicRules | undefined;
+  };
   readonly ports: Ports;
   readonly interBrokerListenerName: string;
   /** Serves a call on this broker. */
@@ -206,11 +211,15 @@ export class Gateway {
     return this.#connect(caller, (id === undefined ? SELF : this.#addressOf(caller, id)) ?? SELF);
   }
 
-  /** Predicts the leaders' refusals. Those would come too late for acks=0, and would split a shared batch. */
-  recordCheck(
+  /**
+   * Predicts the leaders' refusals. Those would come too late for acks=0, and would split a shared batch.
+   * The check takes each of `records` with its index. Rejects if their schemas cannot be looked up.
+   */
+  async recordCheck(
     caller: Caller,
     topic: string,
-  ): (record: UnbatchedRecord, index: number) => OttlaError | undefined {
+    records: readonly UnbatchedRecord[],
+  ): Promise<(record: UnbatchedRecord, index: number) => OttlaError | undefined> {
     const { broker } = this.#options;
     const api = broker.as(caller);
     // In audit mode the write goes on, and its leader logs the denial.
@@ -219,7 +228,17 @@ export class Gateway {
       : api.refusal("Produce", "write", "topic", topic);
     const denial = denied && new OttlaError(denied.code, denied.message);
     const rules = broker.topicRules(topic);
-    return (record, index) => denial ?? (rules && recordRefusal(rules, record, index));
+    if (denial !== undefined || rules === undefined) return () => denial;
+    const demand = rules.schemaDemand;
+    if (demand === undefined) return (record, index) => recordRefusal(rules, record, index);
+    const messages = await broker.schemaDemands.check({ topic, demand, caller }, (rule) =>
+      records.map((record) => fieldsRefusal(rule, record)),
+    );
+    return (record, index) => {
+      if (messages[index] === undefined) return recordRefusal(rules, record, index);
+      broker.schemaDemands.count(1);
+      return new OttlaError("INVALID_RECORD", `record ${index}: ${messages[index]}`);
+    };
   }
 
   /** Returns undefined if the broker refuses, or does not answer in time. */

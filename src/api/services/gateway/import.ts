@@ -68,7 +68,7 @@ export async function checkImport(
   records: readonly Imported[],
 ): Promise<void> {
   const { length: count } = (await gateway.topic(caller, topic)).partitions;
-  const refusalOf = gateway.recordCheck(caller, topic);
+  const refusalOf = await gateway.recordCheck(caller, topic, records);
   for (const [index, record] of records.entries()) {
     const { deduplication, headers = [], partition = 0, place } = record;
     const refusal = refusalOf(record, index);

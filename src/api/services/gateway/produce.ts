@@ -36,7 +36,7 @@ export async function produceRecords(
   const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
-  const refusalOf = gateway.recordCheck(caller, topic);
+  const refusalOf = await gateway.recordCheck(caller, topic, records);
   const send = (sends: SendResults, plain: PlainRecord, index: number): void => {
     const { deduplication, headers, key, partition: given, timestamp, value } = plain;
     const isScheduled = schedule !== undefined || deduplication !== undefined;

@@ -5,9 +5,10 @@
 
 import type { TopicImage } from "../../../core/metadata/image.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { SchemaSource } from "../../../core/model/schema-types.ts";
+import { SchemaError, type SchemaSource } from "../../../core/model/schema-types.ts";
 import { checkMode, decide } from "../../../core/registry/decisions.ts";
 import { RegistryError } from "../../../core/registry/errors.ts";
+import type { RecordNames } from "../../../core/registry/frame-check.ts";
 import { REGISTRY_LIMITS } from "../../../core/registry/limits.ts";
 import {
   isContextOpen,
@@ -24,6 +25,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import { SchemaWorker } from "../../../schema/worker.ts";
 import type { BrokerAccess } from "../../../server/access/caller-api.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
+import type { RegistryCopy } from "../../../server/operations/produce/schema-demands.ts";
 import {
   SCHEMAS_TOPIC,
   SCHEMAS_TOPIC_CONFIGS,
@@ -86,6 +88,7 @@ export class Registry {
   readonly #link: LeaderLinkOptions;
   readonly #follower: LogFollower;
   readonly #writer: Writer;
+  readonly #names = new WeakMap<Version, RecordNames | Promise<unknown>>();
   #closed = false;
 
   constructor(options: RegistryOptions) {
@@ -107,6 +110,13 @@ export class Registry {
   get isForeign(): boolean {
     return !this.#follower.isWritable;
   }
+
+  /** For the broker's own checks of records. It has every subject, whatever a caller's rights. */
+  readonly copy: RegistryCopy = {
+    known: () => this.#follower.state,
+    current: () => this.#current(),
+    recordNames: (version) => this.#names.get(version) ?? this.#parseNames(version),
+  };
 
   /** Every request enters here, so a rule about callers belongs here and not in a route. */
   open({ caller, operation, subject: named }: Access): RegistrySession {
@@ -148,6 +158,27 @@ export class Registry {
     this.#closed = true;
     this.#follower.close();
     this.worker.close();
+  }
+
+  /** A schema that cannot be parsed has no names. */
+  #parseNames(version: Version): RecordNames | Promise<unknown> {
+    let source: SchemaSource;
+    try {
+      source = sourceOf(this.#follower.state, version);
+    } catch {
+      // An import may still bring its references.
+      return {};
+    }
+    const parsed = this.worker.describe(source, { lenient: true }).then(
+      ({ messageNames, name }) => this.#names.set(version, { messageNames, name }),
+      (thrown: unknown) => {
+        this.#names.delete(version);
+        if (!(thrown instanceof SchemaError) || thrown.kind === "BUSY") throw thrown;
+        this.#names.set(version, {});
+      },
+    );
+    this.#names.set(version, parsed);
+    return parsed;
   }
 
   async #serve(caller: Caller, call: LeaderCall): Promise<unknown> {

@@ -11,8 +11,10 @@ import {
   KAFKA_4_4_METADATA_VERSION,
   PLACEMENT_METADATA_VERSION,
   requireMetadataVersion,
+  SCHEMA_DEMANDS_METADATA_VERSION,
   UNSUPPORTED_VALUES_METADATA_VERSION,
 } from "../../model/metadata-version.ts";
+import { demandedPartOf } from "../../model/schema-demand.ts";
 import { actingValue, type ConfigScope } from "../definitions.ts";
 import { EXCLUDED_GROUPS } from "../hold-exclusions.ts";
 import { isLetterKey } from "../letter-keys.ts";
@@ -60,5 +62,6 @@ export function levelOfKey(key: string): number {
   if (key === REMOVED_IDS) return CLOSED_PEERS_METADATA_VERSION;
   if (isLetterKey(key)) return DEAD_LETTERS_METADATA_VERSION;
   if (key === "leader.acks.enable") return ACKS_ONE_METADATA_VERSION;
+  if (demandedPartOf(key) !== undefined) return SCHEMA_DEMANDS_METADATA_VERSION;
   return KAFKA_4_4_KEYS.has(key) ? KAFKA_4_4_METADATA_VERSION : 0;
 }

@@ -123,11 +123,12 @@ interface Job {
 
 /**
  * Whether the header of a trusted producer's batch shows that its records meet the topic's rules. The
- * header has neither keys nor the smallest timestamp, and sarama before 1.43 sends -1 as the largest.
+ * header has neither keys, schema ids nor the smallest timestamp, and sarama before 1.43 sends -1 as the largest.
  */
 function headerSuffices({ header }: Batch, rules: RecordRules): boolean {
   const { keysRequired, minTimestamp = -Infinity, maxTimestamp = Infinity } = rules;
   if (keysRequired === true || minTimestamp > -Infinity) return false;
+  if (rules.schemas !== undefined) return false;
   if ((rules.maxDecompressedBytes ?? Infinity) < LIMITS.decompressedRecordBytes) return false;
   return header.baseTimestamp <= header.maxTimestamp && header.maxTimestamp <= maxTimestamp;
 }

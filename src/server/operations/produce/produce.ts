@@ -36,6 +36,7 @@ import { PendingBatch } from "./pending-batch.ts";
 import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
 import { Reservation } from "./reservation.ts";
 import { retryRefusal, reusedSequence } from "./retry-check.ts";
+import type { SchemaDemands } from "./schema-demands.ts";
 import { WaitingBatches } from "./waiting-batches.ts";
 
 export interface ProduceServiceOptions {
@@ -47,6 +48,7 @@ export interface ProduceServiceOptions {
   /** Why a partition that a queue keeps growing takes no more batches. */
   readonly holdRefusal?: (partition: TopicPartition) => OttlaError | undefined;
   readonly traffic: Traffic;
+  readonly demands: SchemaDemands;
   /** Without it, transactional batches are refused. */
   readonly permits?: AppendPermits;
 }
@@ -54,6 +56,10 @@ export interface ProduceServiceOptions {
 const PRODUCE_LABELS = { request: "Produce" };
 /** How long the disk may stall before an acks=0 batch, which has no timeout, is refused. */
 const DISK_MOVES_MS = 30_000;
+const SPARES_RETRIES: ReadonlySet<ErrorCode> = new Set([
+  "MESSAGE_TOO_LARGE",
+  "LEADER_NOT_AVAILABLE",
+]);
 
 /** The batch as it is to be stored, or why it is refused. */
 type Verdict = Batch | OttlaError;
@@ -62,6 +68,7 @@ export class ProduceService {
   readonly #ports: Ports;
   readonly #partitions: Partitions;
   readonly #traffic: Traffic;
+  readonly #demands: SchemaDemands;
   readonly #clockJumpMs: (() => number) | undefined;
   readonly #nextProducerId: (() => number) | undefined;
   readonly #holdRefusal: ProduceServiceOptions["holdRefusal"];
@@ -85,6 +92,7 @@ export class ProduceService {
     this.#ports = ports;
     this.#partitions = options.partitions;
     this.#traffic = options.traffic;
+    this.#demands = options.demands;
     this.#clockJumpMs = options.clockJumpMs;
     this.#nextProducerId = options.nextProducerId;
     this.#holdRefusal = options.holdRefusal;
@@ -220,7 +228,7 @@ export class ProduceService {
       isFull(leader, one) ||
       this.#waiting.hasEarlier(leader, one) ||
       !this.#gate.admits(leader, one);
-    const verdict = this.#validate(leader, batch, rules);
+    const verdict = this.#validateWithSchemas(pending, batch, rules);
     if (one.admit === undefined && !mustWait && !(verdict instanceof Promise)) {
       this.#settleVerdict(pending, batch, verdict);
     } else this.#appendLater(pending, batch, verdict);
@@ -251,6 +259,26 @@ export class ProduceService {
       minTimestamp,
       maxTimestamp,
     };
+  }
+
+  /**
+   * Neither throws nor rejects. The batches that brokers write are exempt: a scheduled record was checked
+   * on its arrival, and a dead letter may be dead because of its schema.
+   */
+  #validateWithSchemas(
+    { leader, one }: PendingBatch,
+    batch: Batch,
+    rules: ProduceRules,
+  ): Verdict | Promise<Verdict> {
+    const { admit, caller, topic } = one;
+    const demand = leader.config.schemaDemand;
+    if (demand === undefined || caller === undefined || admit !== undefined) {
+      return this.#validate(leader, batch, rules);
+    }
+    const verdict = this.#demands.check({ topic, demand, caller }, (schemas) =>
+      this.#validate(leader, batch, { schemas, ...rules }),
+    );
+    return verdict instanceof Promise ? verdict.catch(toOttlaError) : verdict;
   }
 
   /** Neither throws nor rejects. */
@@ -313,11 +341,11 @@ export class ProduceService {
   /**
    * The retry of a batch that is in the log is acknowledged even if the topic's rules would refuse it
    * by now: its timestamps have aged, or a setting has changed. A refusal would report written records
-   * as failed.
+   * as failed. Nor does it need the schema registry.
    */
   #settleVerdict(pending: PendingBatch, sent: Batch, verdict: Verdict): void {
     if (!(verdict instanceof OttlaError)) this.#place(pending, verdict);
-    else if (verdict instanceof RecordsRefused || verdict.code === "MESSAGE_TOO_LARGE") {
+    else if (verdict instanceof RecordsRefused || SPARES_RETRIES.has(verdict.code)) {
       this.#refuseUnlessWritten(pending, sent, verdict);
     } else throw verdict;
   }
@@ -452,9 +480,9 @@ export class ProduceService {
     const moved = error.code === "NOT_LEADER_OR_FOLLOWER";
     const hint = moved ? this.#partitions.hint(one.topic, one.partition) : undefined;
     const result = refused(itemError(error), logStartOffset, hint);
-    return error instanceof RecordsRefused
-      ? { ...result, recordErrors: error.recordErrors }
-      : result;
+    if (!(error instanceof RecordsRefused)) return result;
+    this.#demands.count(error.schemaErrorsCount);
+    return { ...result, recordErrors: error.recordErrors };
   }
 }
 

@@ -22,7 +22,7 @@ function refusal(run: () => unknown): string {
 describe("the tables", () => {
   it("know every key of Kafka 4.4: 379 of brokers, 3 that are only dynamic, 38 of topics; and Ottla's own", () => {
     expect(BROKER_CONFIG_KEYS.size).toBe(379 + 3 + 20 + 34);
-    expect(TOPIC_CONFIG_KEYS.size).toBe(38 + 6);
+    expect(TOPIC_CONFIG_KEYS.size).toBe(38 + 10);
   });
 
   it("name only broker keys as synonyms and as differences", () => {

@@ -21,6 +21,7 @@ import type {
   ProduceOne,
   ProduceResult,
 } from "../../../../src/server/operations/produce/produce-api.ts";
+import { SchemaDemands } from "../../../../src/server/operations/produce/schema-demands.ts";
 import { Traffic } from "../../../../src/server/operations/traffic.ts";
 import { type BatchOptions, sealedBatch, TOPIC } from "../replication/cluster-image.ts";
 import { ReplicaCluster } from "../replication/replica-cluster.ts";
@@ -31,6 +32,7 @@ export class BrokerFixture {
   readonly partitions: Partitions;
   readonly traffic: Traffic;
   readonly selector: ReplicaSelector;
+  readonly demands: SchemaDemands;
   readonly producers: ProduceService;
   image: MetadataImage;
   isCurrent = true;
@@ -50,9 +52,11 @@ export class BrokerFixture {
     });
     this.selector = new RackAwareSelector({ self: 1, image: () => this.image });
     this.traffic = new Traffic(this.ports, { isTopic: (name) => name === "topic" });
+    this.demands = new SchemaDemands(this.ports, () => true);
     this.producers = new ProduceService(this.ports, {
       partitions: this.partitions,
       traffic: this.traffic,
+      demands: this.demands,
     });
   }
 

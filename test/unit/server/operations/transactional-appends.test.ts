@@ -25,7 +25,7 @@ let asked: { readonly request: VerifyPartition; readonly answer: (one: Verificat
 
 beforeEach(async () => {
   fixture = await BrokerFixture.start(image([partition()], { metadataVersion: 2 }));
-  const { partitions, ports, traffic } = fixture;
+  const { demands, partitions, ports, traffic } = fixture;
   asked = [];
   const permissions = new Permissions(ports.timers, {
     image: () => fixture.image,
@@ -33,7 +33,7 @@ beforeEach(async () => {
     links: { verify: (_, request) => new Promise((answer) => asked.push({ request, answer })) },
   });
   const permits = new AppendPermits(ports.timers, (request) => permissions.ask(request));
-  service = new ProduceService(ports, { partitions, traffic, permits });
+  service = new ProduceService(ports, { demands, partitions, traffic, permits });
   markers = new MarkerWriter(ports, {
     image: () => fixture.image,
     partitions,

@@ -8,6 +8,7 @@
 
 import { isInternalTopic } from "../../../../src/core/model/internal-topics.ts";
 import { DELIVERY_HEADERS } from "../../../../src/core/model/schedules.ts";
+import { SCHEMAS_TOPIC } from "../../../../src/core/model/schemas-topic.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { kindOf } from "../../observers/logs/observed-outcomes.ts";
@@ -37,10 +38,11 @@ export function storedBytes(context: RunContext): Invariant {
     if (!isSound(batch)) {
       context.fail("P21 stored batches are sound", `${who} stores ${key}${describeBatch(batch)}`);
     }
-    // Brokers write markers and the records of internal topics themselves.
+    // Brokers write markers and the records of internal topics and of the registry themselves.
     const topic = topicOfKey(context.newestImage(), key);
     if (
       isInternalTopic(topic ?? "", context.newestImage().metadataVersion) ||
+      topic === SCHEMAS_TOPIC ||
       kindOf(batch) === "marker"
     )
       return;

@@ -9,6 +9,7 @@ import type { MetadataImage, PartitionImage } from "../../../../src/core/metadat
 import { type BrokerId, NONE, partitionKey } from "../../../../src/core/model/ids.ts";
 import type { ReplicationUp } from "../../../../src/core/replica/messages.ts";
 import { startProductionBroker } from "../../../../src/simulation/cluster/production-broker.ts";
+import type { StartBroker } from "../../../../src/simulation/cluster/running-broker.ts";
 import type { SimBroker } from "../../../../src/simulation/cluster/sim-cluster.ts";
 import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
 import type { LinkQuality } from "../../../../src/simulation/world/network/sim-links.ts";
@@ -52,6 +53,8 @@ export interface ScriptShape {
   readonly seed?: number;
   /** Brokers also serve Kafka's protocol, at port `KAFKA_PORT`. Default false. */
   readonly kafkaListener?: boolean;
+  /** Default: the broker alone, without the parts that its process adds. */
+  readonly startBroker?: StartBroker;
 }
 
 /**
@@ -106,7 +109,7 @@ export class Script {
       },
       // Nobody but the script moves a leader.
       startBroker: (ports, config) =>
-        startProductionBroker(ports, {
+        (shape.startBroker ?? startProductionBroker)(ports, {
           ...config,
           autoLeaderRebalanceEnable: false,
           ...(shape.machineOf && { machine: shape.machineOf(config.nodeId) }),

@@ -19,6 +19,7 @@ import {
 import { BatchBuilder, decodeRecords } from "../../../../src/core/record/records.ts";
 import { splitRuns } from "../../../../src/core/record/runs.ts";
 import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
+import type { Caller } from "../../../../src/server/operations/caller.ts";
 import type { FetchStreamControl } from "../../../../src/server/operations/fetch/fetch-api.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
@@ -30,6 +31,7 @@ export interface Sent {
   readonly bytes: Uint8Array;
   readonly acks: -1 | 0 | 1;
   readonly timeoutMs: number;
+  readonly caller?: Caller | undefined;
   /** The error's code if it was refused. */
   outcome: string;
   message: string;
@@ -44,6 +46,8 @@ export interface SendOptions {
   readonly key?: string;
   /** Default: one of its own. */
   readonly producer?: ScriptedProducer;
+  /** Default: none, as in the batches that brokers write. */
+  readonly caller?: Caller;
 }
 
 export interface ReadOptions {
@@ -128,8 +132,8 @@ export class ScriptedClients {
       crc32c,
     });
     producer.sequence++;
-    const { acks = -1, timeoutMs = 2_000 } = options;
-    return { value, bytes, acks, timeoutMs, outcome: "waiting", message: "", offset: -1 };
+    const { acks = -1, caller, timeoutMs = 2_000 } = options;
+    return { value, bytes, acks, caller, timeoutMs, outcome: "waiting", message: "", offset: -1 };
   }
 
   send(value: string, options: SendOptions): Sent {
@@ -142,13 +146,14 @@ export class ScriptedClients {
   dispatch(sent: Sent, { to }: { readonly to: BrokerId }): void {
     if (sent.outcome !== "acknowledged") sent.outcome = "waiting";
     const { topic } = this.#options;
-    const { acks, timeoutMs } = sent;
+    const { acks, caller, timeoutMs } = sent;
     const promised = promisedAcks(this.#cluster.newestImage(), topic, acks);
     const batch = sent.bytes.slice();
     const done = this.call(
       to,
       `produce "${sent.value}"`,
-      (api) => api.produce({ topic, partition: 0, batch, acks, timeoutMs }),
+      (api) =>
+        api.produce({ topic, partition: 0, batch, acks, timeoutMs, ...(caller && { caller }) }),
       ({ error, baseOffset }) => {
         if (error !== undefined || promised === 0) return;
         this.#onAcknowledged(sent, to, promised, baseOffset);

@@ -32,7 +32,7 @@ export async function refuseLikelyMistakes(
     },
   );
   // A write that is refused anyway needs no question.
-  const refusal = records[0] && gateway.recordCheck(caller, topic)(records[0], 0);
+  const refusal = records[0] && (await gateway.recordCheck(caller, topic, []))(records[0], 0);
   if (refusal?.code === "TOPIC_AUTHORIZATION_FAILED") throw refusal;
   const deliverAt = schedule?.deliverAt === undefined ? undefined : Number(schedule.deliverAt);
   refuseDoubts([
@@ -65,10 +65,14 @@ async function schemaDoubts(
   records: readonly PlainRecord[],
 ): Promise<readonly (string | undefined)[]> {
   if (!exchange.context.names.includes("registry")) return [];
-  const parts = PARTS.map((part) => ({
-    part,
-    frames: records.flatMap((record) => (record[part] === null ? [] : [frameOf(record, part)])),
-  })).filter(({ frames }) => frames.length > 0);
+  // A part that must name a schema is refused or right, so it needs no question.
+  const demand = (await exchange.context.gateway()).topicRules(topic)?.schemaDemand;
+  const parts = PARTS.filter((part) => demand?.[part] === undefined)
+    .map((part) => ({
+      part,
+      frames: records.flatMap((record) => (record[part] === null ? [] : [frameOf(record, part)])),
+    }))
+    .filter(({ frames }) => frames.length > 0);
   if (parts.length === 0) return [];
   const { session } = await openRegistry(exchange);
   const state = await session.current().catch(() => undefined);

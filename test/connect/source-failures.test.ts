@@ -36,6 +36,21 @@ it("repeats no row of a snapshot that was killed, and deletes the rows that went
   ]);
 });
 
+it("starts again after its first records were aborted", async () => {
+  const test = await sourceCase(
+    world,
+    `${ITEMS} INSERT INTO items VALUES (1, 'a'), (2, repeat('x', 2000000))`,
+    items,
+  );
+  const name = `${test.name}.public.items`;
+  await world.admin.createTopics([{ name, configs: { "cleanup.policy": "compact" } }]);
+  expect(await test.refusal()).toContain("max.message.bytes");
+  const changes = [{ key: "max.message.bytes", operation: "set", value: "4MiB" }] as const;
+  await world.admin.alterConfigs([{ type: "topic", name, changes }]);
+  await test.follow();
+  expect(await test.records("items")).toHaveLength(2);
+});
+
 it("continues inside a transaction that is too large for one commit", async () => {
   const test = await sourceCase(world, ITEMS, items);
   const first = await test.follow();

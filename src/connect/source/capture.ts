@@ -128,6 +128,11 @@ export class Capture {
     for (const wanted of settings.tables) {
       const { facts, verdict } = this.#judge(wanted, found);
       const key = keyOf(wanted);
+      const [name, stored] = [quoteTable(wanted), state.get(key)];
+      const { oid } = found.tables.get(name)!;
+      // This claims the topic in a commit before its first records, which stay in the log if they are aborted.
+      if (stored?.oid !== oid && stored?.name !== name)
+        state.set(key, { oid, name, key: [], facts: [] });
       if (verdict === "grown") state.set(key, { ...state.get(key)!, facts: [...facts.keys()] });
     }
     return found;

@@ -53,6 +53,12 @@ export const SECTIONS: readonly Section[] = [
     load: async () => (await import("./pages/streams/applications.tsx")).StreamsSection,
   },
   {
+    path: "connectors",
+    label: "Connectors",
+    icon: "connectors",
+    load: async () => (await import("./pages/connectors.tsx")).ConnectorsPage,
+  },
+  {
     path: "schedules",
     label: "Schedules",
     icon: "schedules",

@@ -1,6 +1,7 @@
 /** The types of `/api/v1`. Nothing else from src/ reaches the browser. */
 export type * from "../../src/api/http/v1/backups-contract.ts";
 export type * from "../../src/api/http/v1/cluster-contract.ts";
+export type * from "../../src/api/http/v1/connectors-contract.ts";
 export type * from "../../src/api/http/v1/contract.ts";
 export type * from "../../src/api/http/v1/groups-contract.ts";
 export type * from "../../src/api/http/v1/operations-contract.ts";

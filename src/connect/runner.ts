@@ -19,6 +19,7 @@ export function newProgress(): ConnectorProgress {
     warnings: [],
     recordsCount: 0,
     refusedCount: 0,
+    errorsCount: 0,
     lagMs: null,
     lagRecords: null,
     slotBytes: null,
@@ -46,7 +47,8 @@ export async function runConnector(connector: Connector, context: Context): Prom
       if (signal.aborted) break;
       const cause = causeOf(thrown);
       const error = toOttlaError(cause);
-      Object.assign(progress, { lagMs: null, lagRecords: null, snapshot: null });
+      Object.assign(progress, { lagMs: null, lagRecords: null, slotBytes: null, snapshot: null });
+      progress.errorsCount++;
       progress.error = error.message;
       if (isRefusal(cause) || NEEDS_A_PERSON.test(error.code)) {
         progress.state = "stopped";

@@ -178,6 +178,7 @@ describe("the shell", () => {
       "groups/billing",
       "queues",
       "streams",
+      "connectors",
       "schedules",
       "brokers",
       "brokers/1",

@@ -77,6 +77,7 @@ export const OPEN_ROUTES: ReadonlySet<string> = new Set([
     "",
     "/openapi.json",
     "/cluster",
+    "/connectors",
     "/groups",
     "/limits",
     "/rights",

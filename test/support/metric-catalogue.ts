@@ -1,4 +1,5 @@
 /** Every metric that a broker exports: the catalogue's, and what the metrics library adds of Node. */
+import { CONNECTOR_METRICS } from "../../src/core/model/connector-metrics.ts";
 import { COUNTERS, GAUGES, HISTOGRAMS } from "../../src/core/model/metrics.ts";
 import { MONITOR_METRICS } from "../../src/core/model/monitor-metrics.ts";
 
@@ -61,8 +62,10 @@ export const TARGET_LABELS: readonly string[] = ["instance", "job", "cluster"];
 /** Labels by the name of each series, as it is stored: a histogram is three. */
 export function seriesLabels(): ReadonlyMap<string, readonly string[]> {
   const found = new Map<string, readonly string[]>([["up", []]]);
-  const monitor = Object.entries(MONITOR_METRICS).map(([name, metric]) => ({ name, ...metric }));
-  for (const { labels, name, type } of [...CATALOGUE, ...NODE_METRICS, ...monitor]) {
+  const commands = Object.entries({ ...MONITOR_METRICS, ...CONNECTOR_METRICS }).map(
+    ([name, metric]) => ({ name, ...metric }),
+  );
+  for (const { labels, name, type } of [...CATALOGUE, ...NODE_METRICS, ...commands]) {
     if (type !== "histogram") found.set(name, labels);
     else {
       found.set(`${name}_bucket`, [...labels, "le"]);

@@ -1,4 +1,5 @@
 /** docs/metrics.md, made from the catalogue. */
+import { CONNECTOR_METRICS } from "../../src/core/model/connector-metrics.ts";
 import { LIMITS } from "../../src/core/model/limits.ts";
 import { CATALOGUE, type KnownMetric, NODE_METRICS, type OwnMetric } from "./metric-catalogue.ts";
 
@@ -178,6 +179,10 @@ export function renderMetricsDocument(): string {
   }
   parts.push(
     `## Node and the process\n\nThese are prom-client's standard metrics. Event loop delays cover the time since the last scrape, so two\nPrometheus servers each see only part of them.\n\n${NODE_METRICS.map((each) => `- ${titleOf(each)}\n`).join("")}`,
+  );
+  const ofConnectors = Object.entries(CONNECTOR_METRICS).map(([name, row]) => ({ name, ...row }));
+  parts.push(
+    `## Connectors\n\nBrokers do not export these. Each [\`ottla connect\`](connect-operations.md#metrics-and-alerts) serves them for its own copies, and leaves out a figure that it does not know.\n\n${table(ofConnectors)}`,
   );
   parts.push(ABSENT);
   return parts.join("\n");

@@ -102,14 +102,14 @@ const LAYERS = {
     `${API} server/concurrency adapters/system adapters/http2 adapters/grpc gen client ${services("inspect gateway")}`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
-  "api/http": layer(
-    `${API} core/registry server/concurrency adapters/system adapters schema client streams ${services("inspect gateway registry")}`,
-    "node: zod",
-  ),
   resources: layer(`${COMMON} core/metadata schema client client/schema`, "node: yaml zod"),
   connect: layer(
-    `${COMMON} ports adapters/system adapters schema client client/schema resources`,
+    `${COMMON} ports adapters/system adapters schema client client/schema streams resources`,
     "node: zod pg pg-connection-string pg-copy-streams hyparquet-writer",
+  ),
+  "api/http": layer(
+    `${API} core/registry server/concurrency adapters/system adapters schema client streams connect/status ${services("inspect gateway registry")}`,
+    "node: zod",
   ),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
   testing: layer(`${PROCESS} client resources main`, "node:"),

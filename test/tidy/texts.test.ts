@@ -231,8 +231,9 @@ describe("the command", () => {
     );
     expect(shown.length).toBeGreaterThan(20);
     const wrong = shown.filter(([, line]) => {
-      // A container may be named so too.
-      const words = line.replace(/^ottla /, "").match(/[^\s\\]+/g) ?? [];
+      // A container may be named so too. `run` is the default command of `connect`.
+      const whole = line.replace(/^ottla /, "").replace(/^connect (?=FILE|\S+\.yaml)/, "$&run ");
+      const words = whole.match(/[^\s\\]+/g) ?? [];
       const [command, rest] = commandOf(words);
       const options = rest.flatMap((word) => /^\[?(--[a-z-]+)/.exec(word)?.[1] ?? []);
       const known = new Set(["--help", ...command.options.map(({ long }) => long)]);

@@ -12,7 +12,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { ConnectorExporter } from "../../src/adapters/metrics/connector-exporter.ts";
 import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
+import { newProgress } from "../../src/connect/runner.ts";
+import type { ConnectorProgress } from "../../src/core/model/connectors.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { LongRun } from "../compat/programs.ts";
 import { Checks } from "../proof/checks.ts";
@@ -95,7 +98,12 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
   const words = ["monitor", "-b", cluster.bootstrapServers.join(), `--metrics-port=${monitorPort}`];
   const prober = new LongRun([process.execPath, COMMAND, ...words], say);
   const brokers = cluster.brokerIds.map((id) => `127.0.0.1:${cluster.portsOf(id).httpPort}`);
-  const targets = { ottla: brokers, "ottla-monitor": [`127.0.0.1:${monitorPort}`] };
+  const connectors = await serveSampleConnector();
+  const targets = {
+    ottla: brokers,
+    "ottla-monitor": [`127.0.0.1:${monitorPort}`],
+    "ottla-connect": [`127.0.0.1:${connectors.port}`],
+  };
   const server = await PrometheusServer.start({ binary: binaries.prometheus, directory, targets });
   const load = await LightLoad.start(cluster.bootstrapServers);
   try {
@@ -118,8 +126,24 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
   } finally {
     await load.stop().catch((error: unknown) => checks.fail("the load", String(error)));
     await prober.stop();
+    connectors.close();
     await server.stop();
   }
+}
+
+/** The command's exporter, with sample figures, because this check has no database. */
+function serveSampleConnector(): ReturnType<ConnectorExporter["listen"]> {
+  const exporter = new ConnectorExporter();
+  const progress: ConnectorProgress = {
+    ...newProgress(),
+    state: "snapshot",
+    lagMs: 1,
+    lagRecords: 1,
+    slotBytes: 1,
+    snapshot: { table: "public.orders", rows: 1, estimatedRows: 2 },
+  };
+  exporter.update([{ name: "shop", type: "fromPostgres", progress }]);
+  return exporter.listen("127.0.0.1", 0, () => undefined);
 }
 
 async function promtool(

@@ -679,3 +679,67 @@ groups:
           summary: "Scheduled records were dropped: {{ $labels.reason }}"
           description: Their topic was deleted.
           runbook: docs/runbook.md#ottlaschedulesdropped
+  - name: ottla-connect
+    rules:
+      # A connector that fails and recovers again and again is rarely seen retrying.
+      - alert: OttlaConnectorFailing
+        expr: >-
+          max by (cluster, connector) (ottla_connector_state{state="retrying"}) == 1
+          or sum by (cluster, connector) (increase(ottla_connector_errors_total[3m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Connector {{ $labels.connector }} keeps failing"
+          description: It retries by itself, and falls behind meanwhile.
+          runbook: docs/runbook.md#ottlaconnectorfailing
+      - alert: OttlaConnectorDown
+        expr: >-
+          max by (cluster, connector) (max_over_time(ottla_connector_state[1d]))
+          unless on (cluster, connector) ottla_connector_state{state=~"running|snapshot|retrying"} == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No copy of connector {{ $labels.connector }} is at work"
+          description: Nothing is copied. A source's slot holds WAL until it runs again.
+          runbook: docs/runbook.md#ottlaconnectordown
+      - alert: OttlaConnectProcessDown
+        expr: up{job="ottla-connect"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The connectors at {{ $labels.instance }} cannot be scraped"
+          description: It has stopped, or its metrics are at another address.
+          runbook: docs/runbook.md#ottlaconnectprocessdown
+      # Changes wait for a snapshot, and the lag of a sink to files grows until it writes a file.
+      - alert: OttlaConnectorLagging
+        expr: >-
+          (max by (cluster, connector) (ottla_connector_lag_seconds) > 60
+          unless on (cluster, connector) ottla_connector_state{state="snapshot"} == 1)
+          or sum by (cluster, connector) (min_over_time(ottla_connector_lag_records[1h])) > 100000
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Connector {{ $labels.connector }} is behind"
+          description: Its target lacks recent changes.
+          runbook: docs/runbook.md#ottlaconnectorlagging
+      - alert: OttlaConnectorRefusingRecords
+        expr: sum by (cluster, connector) (increase(ottla_connector_refused_records_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Connector {{ $labels.connector }} has refused records"
+          description: They wait in its dead letter topic, or in the outbox table.
+          runbook: docs/runbook.md#ottlaconnectorrefusingrecords
+      - alert: OttlaConnectorSlotLarge
+        expr: max by (cluster, connector) (ottla_connector_slot_bytes) > 5 * 2 ^ 30
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The slot of connector {{ $labels.connector }} holds over 5 GiB of WAL"
+          description: It can fill the database's disk.
+          runbook: docs/runbook.md#ottlaconnectorslotlarge

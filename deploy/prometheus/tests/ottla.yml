@@ -1637,3 +1637,145 @@ tests:
               summary: "The mirror of orders has stopped"
               description: "It keeps its records, but copies no more until an operator acts."
               runbook: "docs/runbook.md#ottlamirrorstopped"
+  - name: "connectors: one waits, one fails again and again, and one fails once"
+    interval: 1m
+    input_series:
+      - series: 'ottla_connector_state{connector="waits",state="retrying",instance="a:9692",cluster="ottla"}'
+        values: '1x10'
+      - series: 'ottla_connector_errors_total{connector="again",instance="a:9692",cluster="ottla"}'
+        values: '0+1x10'
+      - series: 'ottla_connector_errors_total{connector="once",instance="a:9692",cluster="ottla"}'
+        values: '0 1x9'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaConnectorFailing
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: OttlaConnectorFailing
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: ottla, connector: again }
+            exp_annotations:
+              summary: "Connector again keeps failing"
+              description: "It retries by itself, and falls behind meanwhile."
+              runbook: "docs/runbook.md#ottlaconnectorfailing"
+          - exp_labels: { severity: critical, cluster: ottla, connector: waits }
+            exp_annotations:
+              summary: "Connector waits keeps failing"
+              description: "It retries by itself, and falls behind meanwhile."
+              runbook: "docs/runbook.md#ottlaconnectorfailing"
+  - name: "connectors: one ends, one is taken over by its standby, and one only stands by"
+    interval: 1m
+    input_series:
+      - series: 'ottla_connector_state{connector="ends",state="running",instance="a:9692",cluster="ottla"}'
+        values: '1x2 stale'
+      - series: 'ottla_connector_state{connector="moves",state="running",instance="a:9692",cluster="ottla"}'
+        values: '1x2 stale'
+      - series: 'ottla_connector_state{connector="moves",state="running",instance="b:9692",cluster="ottla"}'
+        values: '0x2 1x10'
+      - series: 'ottla_connector_state{connector="idle",state="standby",instance="a:9692",cluster="ottla"}'
+        values: '_ _ _ 1x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: OttlaConnectorDown
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: OttlaConnectorDown
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: ottla, connector: ends }
+            exp_annotations:
+              summary: "No copy of connector ends is at work"
+              description: "Nothing is copied. A source's slot holds WAL until it runs again."
+              runbook: "docs/runbook.md#ottlaconnectordown"
+          - exp_labels: { severity: critical, cluster: ottla, connector: idle }
+            exp_annotations:
+              summary: "No copy of connector idle is at work"
+              description: "Nothing is copied. A source's slot holds WAL until it runs again."
+              runbook: "docs/runbook.md#ottlaconnectordown"
+  - name: "connectors: a process cannot be scraped"
+    interval: 1m
+    input_series:
+      - series: 'up{job="ottla-connect",instance="a:9692",cluster="ottla"}'
+        values: '0x10'
+      - series: 'up{job="ottla-connect",instance="b:9692",cluster="ottla"}'
+        values: '1x10'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaConnectProcessDown
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaConnectProcessDown
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, job: ottla-connect, instance: "a:9692" }
+            exp_annotations:
+              summary: "The connectors at a:9692 cannot be scraped"
+              description: "It has stopped, or its metrics are at another address."
+              runbook: "docs/runbook.md#ottlaconnectprocessdown"
+  - name: "connectors: a source and a sink lag, but not a snapshot, nor a sink between two files"
+    interval: 1m
+    input_series:
+      - series: 'ottla_connector_lag_seconds{connector="source",instance="a:9692",cluster="ottla"}'
+        values: '100+60x15'
+      - series: 'ottla_connector_lag_seconds{connector="copying",instance="a:9692",cluster="ottla"}'
+        values: '100+60x15'
+      - series: 'ottla_connector_state{connector="copying",state="snapshot",instance="a:9692",cluster="ottla"}'
+        values: '1x15'
+      - series: 'ottla_connector_lag_records{connector="sink",instance="a:9692",cluster="ottla"}'
+        values: '60000x15'
+      - series: 'ottla_connector_lag_records{connector="sink",instance="b:9692",cluster="ottla"}'
+        values: '60000x15'
+      - series: 'ottla_connector_lag_records{connector="files",instance="a:9692",cluster="ottla"}'
+        values: '0+200000x15'
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: OttlaConnectorLagging
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: OttlaConnectorLagging
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, connector: sink }
+            exp_annotations:
+              summary: "Connector sink is behind"
+              description: "Its target lacks recent changes."
+              runbook: "docs/runbook.md#ottlaconnectorlagging"
+          - exp_labels: { severity: warning, cluster: ottla, connector: source }
+            exp_annotations:
+              summary: "Connector source is behind"
+              description: "Its target lacks recent changes."
+              runbook: "docs/runbook.md#ottlaconnectorlagging"
+  - name: "connectors: a record is refused"
+    interval: 1m
+    input_series:
+      - series: 'ottla_connector_refused_records_total{connector="copy",instance="a:9692",cluster="ottla"}'
+        values: '0x2 1x70'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: OttlaConnectorRefusingRecords
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: OttlaConnectorRefusingRecords
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, connector: copy }
+            exp_annotations:
+              summary: "Connector copy has refused records"
+              description: "They wait in its dead letter topic, or in the outbox table."
+              runbook: "docs/runbook.md#ottlaconnectorrefusingrecords"
+      - eval_time: 70m
+        alertname: OttlaConnectorRefusingRecords
+        exp_alerts: []
+  - name: "connectors: a slot grows"
+    interval: 1m
+    input_series:
+      - series: 'ottla_connector_slot_bytes{connector="shop",instance="a:9692",cluster="ottla"}'
+        values: '0+1000000000x15'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OttlaConnectorSlotLarge
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: OttlaConnectorSlotLarge
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, connector: shop }
+            exp_annotations:
+              summary: "The slot of connector shop holds over 5 GiB of WAL"
+              description: "It can fill the database's disk."
+              runbook: "docs/runbook.md#ottlaconnectorslotlarge"

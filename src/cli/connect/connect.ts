@@ -1,7 +1,8 @@
 /** `ottla connect`: connectors between topics, PostgreSQL and files. */
 import type { Command } from "commander";
-import { collect } from "../arguments.ts";
-import { withCluster } from "../common.ts";
+import { CONNECT_METRICS_PORT } from "../../core/model/connector-metrics.ts";
+import { collect, integer } from "../arguments.ts";
+import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
 import { withRegistry } from "../schema/connection.ts";
 import type { RunOptions } from "./run.ts";
 
@@ -17,10 +18,24 @@ export function registerConnect(program: Command): void {
     .argument("<file>", "a YAML file that describes the connectors")
     .option("--check", "try the file, the rights and the database, and change nothing", false)
     .option("--only <name>", "only this connector; may be repeated", collect, [])
+    .option("--metrics-host <host>", "address to serve /metrics on", "127.0.0.1")
+    .option(
+      "--metrics-port <n>",
+      `its port (default: ${CONNECT_METRICS_PORT}, or a free one if that is in use)`,
+      integer(0, 65_535),
+    )
     .addHelpText("after", EXAMPLES)
     .action(async (file: string, options: RunOptions, command: Command) => {
       const { checkFile, runFile } = await import("./run.ts");
       await (options.check ? checkFile : runFile)(file, options, command);
+    });
+
+  withOutput(withCluster(connect.command("status")))
+    .description("show the state, lag and errors of connectors, and the WAL that their slots hold")
+    .argument("[name]", "only this connector, with its copies")
+    .addHelpText("after", "\nExamples:\n  $ ottla connect status\n  $ ottla connect status shop")
+    .action(async (name: string | undefined, options: ClusterOptions & OutputOptions) => {
+      await (await import("./status.ts")).showStatus(name, options);
     });
 
   withCluster(connect.command("drop"))

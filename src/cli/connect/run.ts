@@ -1,22 +1,34 @@
 /** Runs, checks or drops the connectors of a file. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { aborted } from "node:util";
 import type { Command } from "commander";
+import { ConnectorExporter } from "../../adapters/metrics/connector-exporter.ts";
 import type { Admin } from "../../client/index.ts";
 import type { SchemaRegistry } from "../../client/schema/index.ts";
 import { type Connector, type Context, describeFinding, problem } from "../../connect/connector.ts";
 import { readConnectors } from "../../connect/file.ts";
+import { logProgress } from "../../connect/progress-log.ts";
+import { StatusReporter } from "../../connect/reporter.ts";
 import { causeOf, inAttempt, newProgress, runConnector } from "../../connect/runner.ts";
 import { PostgresSource } from "../../connect/source/source.ts";
+import { CONNECT_METRICS_PORT } from "../../core/model/connector-metrics.ts";
 import { connectorId } from "../../core/model/connectors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { EXIT, exitCodeOf } from "../../main/exit-codes.ts";
 import { type ClusterOptions, withAdmin } from "../common.ts";
+import { serveMetrics } from "../metrics-server.ts";
 import { note, report, UsageError, writeLine } from "../output.ts";
 import { registryOf } from "../schema/connection.ts";
 
 export interface RunOptions extends ClusterOptions {
   readonly check: boolean;
   readonly only: readonly string[];
+  readonly metricsHost: string;
+  readonly metricsPort?: number;
 }
+
+/** With the last report, a shutdown fits into the 10 s that Docker allows. */
+const SHUTDOWN_MS = 5_000;
 
 /** Runs until SIGINT or SIGTERM. If one connector stops with an error, all do, so that it is noticed. */
 export async function runFile(file: string, options: RunOptions, command: Command): Promise<void> {
@@ -24,13 +36,46 @@ export async function runFile(file: string, options: RunOptions, command: Comman
   const stop = new AbortController();
   process.once("SIGINT", () => stop.abort()).once("SIGTERM", () => stop.abort());
   await withAdmin(options, async (admin) => {
-    const runs = connectors.map(async (connector) => {
-      const context = contextOf(connector, { admin, command, options, signal: stop.signal });
-      await runConnector(connector, context).finally(() => stop.abort());
+    const copies = connectors.map((connector) => ({
+      connector,
+      context: contextOf(connector, { admin, command, options, signal: stop.signal }),
+    }));
+    const exporter = new ConnectorExporter();
+    const server = await serveMetrics(exporter, {
+      ...options,
+      preferredPort: CONNECT_METRICS_PORT,
+      collect: () =>
+        exporter.update(
+          copies.map(({ connector: { name, type }, context: { progress } }) => ({
+            name,
+            type,
+            progress,
+          })),
+        ),
+      log: (text) => note(`${new Date().toISOString()} ${text}`),
     });
+    const runs = copies.map(({ connector, context }) =>
+      runWatched(connector, context, () => stop.abort()),
+    );
     await Promise.allSettled(runs);
+    server.close();
     await Promise.all(runs);
   });
+}
+
+/** A connector that does not end in time is left behind, which it recovers from as from a crash. */
+async function runWatched(
+  connector: Connector,
+  context: Context,
+  onEnd: () => void,
+): Promise<void> {
+  await using _reporter = new StatusReporter(connector, context);
+  using _log = logProgress(context);
+  const overdue = aborted(context.signal, context).then(async () => {
+    await sleep(SHUTDOWN_MS);
+    Object.assign(context.progress, { state: "stopped", error: null });
+  });
+  await Promise.race([runConnector(connector, context), overdue]).finally(onEnd);
 }
 
 export async function checkFile(

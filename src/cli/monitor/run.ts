@@ -4,7 +4,8 @@ import { MonitorExporter } from "../../adapters/metrics/monitor-exporter.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { EXIT, formatInOneLine } from "../../main/exit-codes.ts";
 import type { ClusterOptions, OutputOptions } from "../common.ts";
-import { formatTable, note, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
+import { serveMetrics } from "../metrics-server.ts";
+import { formatTable, note, styledIf, writeJson, writeLine } from "../output.ts";
 import { type Finding, RESULTS } from "./core/ledger.ts";
 import { summarize } from "./core/summary.ts";
 import { Prober } from "./prober.ts";
@@ -83,13 +84,8 @@ export async function runExporter(options: MonitorOptions): Promise<void> {
     }
   };
 
-  const { metricsHost: host, metricsPort: port } = options;
-  const server = await exporter.listen(host, port, collect).catch((error: Error) => {
-    const advice = "choose another --metrics-host or --metrics-port";
-    throw new UsageError(`cannot listen on ${host}:${port} (${error.message}); ${advice}`);
-  });
+  const server = await serveMetrics(exporter, { ...options, collect, log });
   try {
-    log(`metrics are at http://${host.includes(":") ? `[${host}]` : host}:${server.port}/metrics`);
     await new Promise<void>((resolve, reject) => {
       process.once("SIGINT", () => resolve()).once("SIGTERM", () => resolve());
       const onError = (error: unknown): void => {

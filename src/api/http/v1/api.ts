@@ -10,6 +10,7 @@ import { type Route, route, SENT } from "./route.ts";
 import { ACCESS_ROUTES } from "./routes/access.ts";
 import { BACKUP_ROUTES } from "./routes/backups.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
+import { CONNECTOR_ROUTES } from "./routes/connectors.ts";
 import { GROUP_ROUTES } from "./routes/groups.ts";
 import { IMPORT_ROUTES } from "./routes/imports.ts";
 import { MIRROR_ROUTES } from "./routes/mirrors.ts";
@@ -63,6 +64,7 @@ export const ROUTES: readonly Route[] = [
   ...GROUP_ROUTES,
   ...QUEUE_ROUTES,
   ...STREAMS_ROUTES,
+  ...CONNECTOR_ROUTES,
   ...TRANSACTION_ROUTES,
   ...SCHEDULE_ROUTES,
   ...BACKUP_ROUTES,

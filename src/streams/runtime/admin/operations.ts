@@ -47,9 +47,17 @@ export async function listApplications(
 ): Promise<ApplicationList> {
   const known = { ...CONNECTION_KEYS, signal: true } as const;
   checkOptions(options, { call: "listApplications()", scope: "admin", known });
+  return await withOperator(options, list);
+}
+
+/** Not public. */
+export async function withOperator<Result>(
+  options: Omit<DescribeApplicationOptions, "applicationId">,
+  use: (operator: Operator) => Promise<Result>,
+): Promise<Result> {
   const clients = new Clients(options);
   try {
-    return await list(operatorOf(clients, options.signal ?? new AbortController().signal));
+    return await use(operatorOf(clients, options.signal ?? new AbortController().signal));
   } finally {
     await clients.close();
   }

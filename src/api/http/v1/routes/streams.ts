@@ -1,12 +1,10 @@
 /** The routes that inspect streams applications and handle their kept records. */
-import { pagesOf } from "../../../../client/queue/admin/letters.ts";
 import { listPage } from "../../../../streams/runtime/admin/application-list.ts";
 import { describe } from "../../../../streams/runtime/admin/describe.ts";
 import { change, listKept } from "../../../../streams/runtime/admin/kept.ts";
 import type { Operator } from "../../../../streams/runtime/admin/operator.ts";
 import { checkApplicationId } from "../../../../streams/runtime/options.ts";
 import { shownJob } from "../../../services/inspect/dead-job.ts";
-import { readPage } from "../records/read-page.ts";
 import { type Call, type Route, route } from "../route.ts";
 import {
   Application,
@@ -18,6 +16,7 @@ import {
   KeptQuery,
   KeptRedrive,
 } from "../streams-contract.ts";
+import { withOperator } from "./operator.ts";
 
 const SHOWN_BYTES = 16 * 1024;
 
@@ -97,30 +96,4 @@ async function withApplication<Result>(
   const { application } = call.params;
   checkApplicationId(application);
   return await withOperator(call, (operator) => work(operator, application));
-}
-
-function withOperator<Result>(
-  call: Call<never>,
-  work: (operator: Operator) => Promise<Result>,
-): Promise<Result> {
-  const {
-    exchange: { broker, caller, signal },
-    gateway,
-  } = call;
-  const { clock, timers } = gateway.ports;
-  return gateway.withAdmin(caller, (admin) =>
-    work({
-      admin,
-      options: gateway.optionsFor(caller),
-      clock,
-      timers,
-      signal,
-      allows: (...right) => broker.allows(...right),
-      read: ({ topic, ...range }) =>
-        pagesOf(
-          { read: (part) => readPage(call, part, "read_committed") },
-          { ...range, topic: topic.name },
-        ),
-    }),
-  );
 }

@@ -7,11 +7,16 @@ import { parseDocuments } from "../resources/files/documents.ts";
 import { fields, list } from "../resources/files/fields.ts";
 import { readText } from "../resources/files/sources.ts";
 import type { Connector } from "./connector.ts";
+import { FilesSink } from "./sink/files/sink.ts";
+import { TO_FILES, TO_POSTGRES } from "./sink/format.ts";
+import { PostgresSink } from "./sink/postgres/sink.ts";
 import { FROM_POSTGRES } from "./source/format.ts";
 import { PostgresSource } from "./source/source.ts";
 
 const DOCUMENT = fields({
   fromPostgres: list(FROM_POSTGRES).optional(),
+  toPostgres: list(TO_POSTGRES).optional(),
+  toFiles: list(TO_FILES).optional(),
 });
 
 /**
@@ -45,6 +50,8 @@ export function readConnectors(path: string, only: readonly string[] = []): Conn
       }
     };
     add("fromPostgres", content.fromPostgres, PostgresSource);
+    add("toPostgres", content.toPostgres, PostgresSink);
+    add("toFiles", content.toFiles, FilesSink);
   }
   refuseIfAny("INVALID_ARGUMENT", mistakes);
   if (names.size === 0)

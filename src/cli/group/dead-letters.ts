@@ -21,7 +21,8 @@ export async function decodedLetters<Each extends Letter>(
   letters: readonly Each[],
   command: Command,
 ): Promise<readonly Each[]> {
-  const { hasSchemaId, RecordDecoder } = await import("../schema/record-codec.ts");
+  const { hasSchemaId } = await import("../../client/schema/deserializers.ts");
+  const { RecordDecoder } = await import("../schema/record-codec.ts");
   const encoded = letters.filter((each) => hasSchemaId(each, "key") || hasSchemaId(each, "value"));
   if (encoded.length === 0) return letters;
   const decoder = new RecordDecoder(await registryOf(command), {

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import { isRegistryFault } from "../../client/errors.ts";
-import { framedOf } from "../../client/schema/deserializers.ts";
+import { framedOf, hasSchemaId } from "../../client/schema/deserializers.ts";
 import type { SchemaRegistry } from "../../client/schema/index.ts";
 import { schemasOf } from "../../client/schema/schemas.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -220,10 +220,4 @@ export class RecordDecoder {
     if (this.#failures === FAILURES_SHOWN)
       note("further undecodable records are printed without a warning");
   }
-}
-
-export function hasSchemaId(record: PrintableRecord, field: Field): boolean {
-  const bytes = record[field];
-  if (bytes?.[0] === 0 && bytes.length >= 5) return true;
-  return record.headers.some(({ key }) => key === SCHEMA_ID_HEADERS[field]);
 }

@@ -181,6 +181,16 @@ export function framedOf(
   throw new OttlaError("INVALID_RECORD", message);
 }
 
+/** Whether a key or value looks like a registry's format. */
+export function hasSchemaId(
+  record: Readonly<Record<"key" | "value", Uint8Array | null>> & { readonly headers: Headers },
+  field: "key" | "value",
+): boolean {
+  const bytes = record[field];
+  if (bytes?.[0] === 0 && bytes.length >= ID_BYTES) return true;
+  return record.headers.some(({ key }) => key === SCHEMA_ID_HEADERS[field]);
+}
+
 function idHeaderOf(field: "key" | "value", headers?: Headers): Uint8Array | null | undefined {
   if (headers === undefined || headers.length === 0) return undefined;
   return headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[field])?.value;

@@ -1,0 +1,165 @@
+/** Writes records as rows, with one statement for all that have the same form. */
+import { type Client, escapeIdentifier } from "pg";
+import { headerText } from "../../../client/index.ts";
+import { stopped } from "../../connector.ts";
+import { JSON_NULLS_HEADER } from "../../core/row-headers.ts";
+import { encoderOf } from "../core/column-types.ts";
+import { type Fields, fieldsOf, parsedOrNull, Refusal } from "../core/json-values.ts";
+import type { Entry } from "../target.ts";
+import { type Column, grow, type Table, type TypedFields } from "./table.ts";
+
+/** In a table that the sink creates, the column for keys that are not JSON objects. */
+const KEY_COLUMN = "_key";
+
+export interface Writing {
+  readonly mode: "upsert" | "append";
+  /** Default: the primary key. */
+  readonly key: readonly string[] | undefined;
+}
+
+interface Row extends TypedFields {
+  readonly entry: Entry;
+}
+
+/** What the rows of one statement have in common. */
+interface Statement {
+  readonly isDeletion: boolean;
+  readonly columns: readonly Column[];
+  /** The type that each value is read as, before it is assigned to its column. */
+  readonly casts: readonly string[];
+}
+
+/** Throws a Refusal or PostgreSQL's error if one record fails. Returns the table as it is afterwards. */
+export async function writeRows(
+  client: Client,
+  found: Table,
+  { key: given, mode }: Writing,
+  entries: readonly Entry[],
+): Promise<Table> {
+  let key = mode === "append" ? [] : (given ?? found.keys[0]);
+  const isKeyNew = mode === "upsert" && found.keys.length === 0;
+  const first = entries.find(({ value }) => value !== null);
+  if (isKeyNew && first === undefined) return found;
+  key ??= keyFieldsOf(first!, [KEY_COLUMN]).names;
+  if (mode === "upsert" && key.length === 0) throw new Refusal("the record has no usable key");
+  const rows = entries.map((entry) => rowOf(entry, key));
+  const filled = rows.filter(({ entry }) => entry.value !== null);
+  const table = found.isOwn ? await grow(client, found, filled, isKeyNew ? key : undefined) : found;
+
+  const statements = new Map<string, Statement>();
+  const latest = new Map<string | number, readonly [Statement, readonly string[]]>();
+  let form: ReturnType<typeof formOf> | undefined;
+  for (const [index, row] of rows.entries()) {
+    if (!form?.matches(row)) form = formOf(table, key, row, statements);
+    const cells = form.cellsOf(row);
+    // One statement cannot change a row twice, and only the last change of a key matters.
+    const id = key.length === 0 ? index : form.keyPlaces.map((place) => cells[place]).join();
+    latest.set(id, [form.statement, cells]);
+  }
+  const groups = Map.groupBy(latest.values(), ([statement]) => statement);
+  // A deleted row may hold a unique value that a new row needs.
+  for (const [statement, group] of [...groups].sort(([a], [b]) => +b.isDeletion - +a.isDeletion)) {
+    const arrays = statement.columns.map(
+      (_, at) => `{${group.map(([, cells]) => cells[at]).join()}}`,
+    );
+    await client.query(sqlOf(table, key, statement, group.length), arrays);
+  }
+  return table;
+}
+
+/** The record's key supplies the key's columns that its value lacks. */
+function rowOf(entry: Entry, key: readonly string[]): Row {
+  const { types, value } = entry;
+  if (value === null && key.length === 0) throw new Refusal("a tombstone has no row to append");
+  const fields = value === null ? { names: [], values: [] } : entry.fields;
+  if (fields === undefined) throw new Refusal("the value is not a JSON object");
+  const lacking = key.filter((name) => !fields.names.includes(name));
+  if (lacking.length === 0) return { entry, fields, types };
+  const ofKey = keyFieldsOf(entry, key);
+  const values = lacking.map((name) => {
+    const found = ofKey.values[ofKey.names.indexOf(name)] ?? "null";
+    if (found === "null") throw new Refusal(`neither the key nor the value has the field ${name}`);
+    return found;
+  });
+  const all = { names: [...lacking, ...fields.names], values: [...values, ...fields.values] };
+  return { entry, fields: all, types };
+}
+
+/** A key that is no object is the value of the only column of `key`. */
+function keyFieldsOf({ key: text }: Entry, key: readonly string[]): Fields {
+  const isJson = text !== undefined && /^[{"]/.test(text) && parsedOrNull(text) !== null;
+  if (isJson && text[0] === "{") return fieldsOf(text);
+  if (text === undefined || key.length > 1) return { names: [], values: [] };
+  return { names: key, values: [isJson ? text.trim() : JSON.stringify(text)] };
+}
+
+/** How to write the rows that have the same fields and types as this one. */
+function formOf(
+  table: Table,
+  key: readonly string[],
+  { entry, fields: { names }, types }: Row,
+  statements: Map<string, Statement>,
+) {
+  const isDeletion = entry.value === null;
+  const columns = table.columns.filter(
+    ({ hasDefault, name }) => names.includes(name) || !(isDeletion || hasDefault),
+  );
+  const readAs = columns.map(({ name, type }) => (table.isOwn && types?.get(name)) || type);
+  const casts = columns.map(({ cast, type }, at) =>
+    readAs[at] === type ? cast : `${readAs[at]}::text::${cast}`,
+  );
+  const id = JSON.stringify([isDeletion, columns.map(({ name }) => name), casts]);
+  if (!statements.has(id)) statements.set(id, { isDeletion, columns, casts });
+  const places = columns.map(({ name }) => names.indexOf(name));
+  const encoders = columns.map(({ name }, at) => encoderOf(name, readAs[at]!, types?.get(name)));
+  const homeless = [...names.keys()].filter((place) => !places.includes(place));
+  return {
+    statement: statements.get(id)!,
+    keyPlaces: key.map((name) => columns.findIndex((column) => column.name === name)),
+    matches: (row: Row): boolean =>
+      row.types === types &&
+      (row.entry.value === null) === isDeletion &&
+      (row.fields.names === names ||
+        (row.fields.names.length === names.length &&
+          row.fields.names.every((name, at) => name === names[at]))),
+    cellsOf({ entry: { raw }, fields: { values } }: Row): string[] {
+      for (const place of homeless) {
+        if (values[place] === "null") continue;
+        const name = names[place]!;
+        const problem = `${table.name} has no column that takes the field ${JSON.stringify(name)}`;
+        if (!types?.has(name)) throw new Refusal(problem);
+        // The header shows that the source's table has changed, so all later records have the field.
+        throw stopped(
+          `${problem} of ${raw.topic}. Run:\n    ALTER TABLE ${table.name} ADD COLUMN ${escapeIdentifier(name)} ${types.get(name)};`,
+        );
+      }
+      return places.map((place, at) => {
+        const json = values[place] ?? "null";
+        if (json !== "null") return encoders[at]!(json);
+        const nulls = parsedOrNull(headerText(raw, JSON_NULLS_HEADER) ?? "null");
+        return Array.isArray(nulls) && nulls.includes(names[place]) ? '"null"' : "NULL";
+      });
+    },
+  };
+}
+
+/** Each parameter is an array of one column's values. */
+function sqlOf(table: Table, key: readonly string[], statement: Statement, count: number): string {
+  const { casts, columns, isDeletion } = statement;
+  const names = columns.map(({ name }) => escapeIdentifier(name));
+  const values = casts.map((cast, at) => `given.c${at}::${cast}`);
+  const given =
+    columns.length === 0
+      ? `generate_series(1, ${count})`
+      : `unnest(${names.map((_, at) => `$${at + 1}::text[]`)}) AS given (${names.map((_, at) => `c${at}`)})`;
+  if (isDeletion)
+    return `DELETE FROM ${table.name} AS old USING ${given} WHERE (${names.map((name) => `old.${name}`)}) = (${values})`;
+  const insert = `INSERT INTO ${table.name} ${names.length > 0 ? `(${names})` : ""} OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${given}`;
+  if (key.length === 0) return insert;
+  // A row keeps the number that a sequence has given it.
+  const updates = table.columns
+    .filter((each) => !key.includes(each.name) && (!each.isSerial || columns.includes(each)))
+    .map(({ name }) => `${escapeIdentifier(name)} = excluded.${escapeIdentifier(name)}`);
+  const action = updates.length === 0 ? "NOTHING" : `UPDATE SET ${updates}`;
+  return `${insert} ON CONFLICT (${key.map(escapeIdentifier)}) DO ${action}`;
+}

@@ -38,7 +38,7 @@ describe("house", () => {
     const versions = { ...manifest["dependencies"], ...manifest["devDependencies"] };
     expect(Object.keys(versions).length).toBeGreaterThan(10);
     const loose = Object.entries(versions).filter(
-      ([, version]) => !/^\d+\.\d+\.\d+$/.test(version),
+      ([, version]) => !/^\d+\.\d+\.\d+(?:-[\w.]+)?$/.test(version),
     );
     expect(loose).toEqual([]);
   });

@@ -101,10 +101,10 @@ export class ChunkReader implements AsyncDisposable {
     if (this.#isDecoding || this.#failure !== undefined) return;
     const { lag, partitions } = this.#consumer.status();
     let unstored = 0;
-    // The partitions keep the order of the assignment.
-    for (const [index, [lane, end]] of [...this.#ends].entries()) {
+    for (const [lane, end] of partitions.length > 0 ? this.#ends : []) {
+      const { partition, topic } = lane;
       // Markers and aborted records move the position, and no message arrives for them.
-      const position = Math.max(end, partitions[index]?.position ?? 0);
+      const position = Math.max(end, this.#consumer.position({ topic, partition }) ?? 0);
       if (position > end) this.#advance(lane, position);
       unstored += position - lane.offset;
     }

@@ -130,8 +130,9 @@ async function copy(context: Context, work: Work): Promise<never> {
   }
 }
 
-function originOf({ id, rewindEpoch = 0 }: TopicDescription): string {
-  return `${id}.${rewindEpoch}`;
+/** The number rises with each rewind and each unclean election, after which offsets are used again. */
+function originOf({ id, partitions, rewindEpoch = 0 }: TopicDescription): string {
+  return `${id}.${partitions.reduce((sum, { lossEpoch = -1 }) => sum + lossEpoch + 1, rewindEpoch)}`;
 }
 
 /** Stops unless each partition still continues at its stored position. */
@@ -161,7 +162,7 @@ async function loadLanes(
     const at = `${start.topic}-${start.partition}`;
     if (origin !== start.origin || offset > ends[index]!.offset)
       throw stopped(
-        `${at} is not the log that was stored up to offset ${offset}: the topic was created again, rewound or restored. To store all that it has now, beside what is stored already, ${target.howToForget(start, "topic")}`,
+        `${at} is not the log that was stored up to offset ${offset}: the topic was created again, rewound or restored, or has had an unclean election. To store all that it has now, beside what is stored already, ${target.howToForget(start, "topic")}`,
       );
     if (offset < start.offset)
       throw stopped(

@@ -3,7 +3,7 @@ import type { RawRecord, TopicPartition } from "../../client/index.ts";
 import type { Fields, Types } from "./core/json-values.ts";
 
 export interface Position {
-  /** The topic's id, and how often it was rewound. An offset means nothing under another origin. */
+  /** The topic's id, and a number that rises when it loses records. An offset means nothing under another origin. */
   readonly origin: string;
   /** The first offset that is not stored yet. */
   readonly offset: number;

@@ -2,10 +2,12 @@
 import { spawnSync } from "node:child_process";
 
 /**
- * `--initial-old-space-size`: V8 starts a full collection whenever buffer memory has grown by a
- * multiple of the heap size. A broker has a small heap while megabytes of batches pass through, which
- * costs a collection every 6 MB and a third of the CPU. With this flag V8 plans for a heap of 256 MB
- * and frees young buffers by scavenging. The flag reserves no memory.
+ * `--external-memory-accounted-in-global-limit`: V8 otherwise starts a full collection whenever buffers
+ * have grown by 64 MB, which the batches in the tail caches do all the time. That costs a fifth of the
+ * CPU of bulk writes. With this flag, buffers and the heap have one limit.
+ *
+ * `--initial-old-space-size`: that limit is at least twice this size, so a broker with a small heap
+ * frees most buffers by scavenging. Garbage can fill it, so it must fit `MEMORY_LEAST_BYTES`.
  *
  * `--max-semi-space-size`: the requests in flight should end before their second scavenge, which would
  * move them and their buffers to the old generation. Node allows far more by default, which
@@ -21,7 +23,8 @@ import { spawnSync } from "node:child_process";
  * `--no-memory-reducer`: see `resting-heap.ts`.
  */
 export const NODE_FLAGS: readonly string[] = [
-  "--initial-old-space-size=256",
+  "--initial-old-space-size=128",
+  "--external-memory-accounted-in-global-limit",
   "--max-semi-space-size=16",
   "--no-allocation-site-pretenuring",
   "--no-concurrent-array-buffer-sweeping",

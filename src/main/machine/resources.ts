@@ -8,7 +8,6 @@ import { MEMORY_LEAST_BYTES, mebibytes, thisMachine } from "../preflight.ts";
 
 const MIB = 1024 * 1024;
 const SUPERVISOR_BYTES = 64 * MIB;
-/** `--initial-old-space-size` of `NODE_FLAGS`. */
 const HEAP_LEAST_BYTES = 256 * MIB;
 
 /** Each broker's share of the memory. Throws NOT_ENOUGH_MEMORY. */

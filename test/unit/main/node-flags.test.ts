@@ -31,11 +31,13 @@ test("a flag that this Node does not know is left out", () => {
 });
 
 test("a value that the operator chose is kept", () => {
+  const externalFlag = "--external-memory-accounted-in-global-limit";
   const threadFlags = ["--no-concurrent-array-buffer-sweeping", "--no-memory-reducer"];
   expect(restart({ env: { NODE_OPTIONS: "--max_semi_space_size=16" } })).toEqual([
     [
       "node",
-      "--initial-old-space-size=256",
+      "--initial-old-space-size=128",
+      externalFlag,
       "--no-allocation-site-pretenuring",
       ...threadFlags,
       "/ottla",
@@ -44,7 +46,15 @@ test("a value that the operator chose is kept", () => {
   ]);
   const execArgv = ["--initial-old-space-size=64", "--allocation-site-pretenuring"];
   expect(restart({ execArgv })).toEqual([
-    ["node", "--max-semi-space-size=16", ...threadFlags, ...execArgv, "/ottla", "broker"],
+    [
+      "node",
+      externalFlag,
+      "--max-semi-space-size=16",
+      ...threadFlags,
+      ...execArgv,
+      "/ottla",
+      "broker",
+    ],
   ]);
 });
 

@@ -74,7 +74,10 @@ export async function bundleCommand() {
     input: ["dist/cli/ottla.cjs", "dist/cli/main.js"],
     plugins: [
       ...including(IN_COMMAND),
-      { name: "level", transform: { filter: { id: /level-package\.js$/ }, handler: withRequire } },
+      {
+        name: "loaded-packages",
+        transform: { filter: { id: /(?:level-package|text-width)\.js$/ }, handler: withRequire },
+      },
       {
         name: "reflection",
         transform: { filter: { id: /tsyringe.dist.cjs.index\.js$/ }, handler: withReflection },

@@ -21,13 +21,17 @@ process.on("beforeExit", () => {
   note("error: the command ended before it had finished; this is a bug in Ottla");
 });
 
+/** The subcommands that start most often. They start sooner without the code of the others. */
+const STANDALONE = new Map([
+  ["broker", async () => (await import("./broker/broker.ts")).registerBroker],
+  ["produce", async () => (await import("./records/produce.ts")).registerProduce],
+  ["consume", async () => (await import("./records/consume.ts")).registerConsume],
+]);
+
 /** The command is bundled as CommonJS, which has no top-level `await`. */
 async function run(words: string[]): Promise<void> {
-  // A broker starts sooner without the code of the other subcommands.
-  const program =
-    words[0] === "broker"
-      ? rootCommand([(await import("./broker/broker.ts")).registerBroker])
-      : (await import("./program.ts")).makeProgram();
+  const load = STANDALONE.get(words[0] ?? "");
+  const program = load ? rootCommand([await load()]) : (await import("./program.ts")).makeProgram();
   process.exit(await runProgram(program, words));
 }
 

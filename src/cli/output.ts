@@ -1,6 +1,5 @@
 /** What commands print: results on standard output, everything else on standard error. */
 
-import stringWidth from "string-width";
 import { printable } from "../api/services/inspect/wording.ts";
 import { count } from "../core/base/text.ts";
 import { toOttlaError } from "../core/model/errors.ts";
@@ -9,6 +8,7 @@ import { EXIT, type ExitCode, exitCodeOf } from "../main/exit-codes.ts";
 import { Mistakes } from "../resources/core/mistakes.ts";
 import { paint, type Style } from "./colour.ts";
 import { adaptAdvice } from "./suggestions.ts";
+import { textWidth } from "./text-width.ts";
 
 export type OutputFormat = "table" | "json";
 
@@ -100,11 +100,11 @@ export function formatTable(head: readonly string[], rows: readonly (readonly Ce
   const widths: number[] = head.map(() => 0);
   for (const line of lines) {
     for (const [column, cell] of line.entries()) {
-      widths[column] = Math.max(widths[column] ?? 0, stringWidth(cell));
+      widths[column] = Math.max(widths[column] ?? 0, textWidth(cell));
     }
   }
   const padded = (cell: string, column: number): string =>
-    cell + " ".repeat((widths[column] ?? 0) - stringWidth(cell));
+    cell + " ".repeat((widths[column] ?? 0) - textWidth(cell));
   return lines.map((line) => line.map(padded).join("  ").trimEnd()).join("\n");
 }
 

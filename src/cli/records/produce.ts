@@ -192,7 +192,7 @@ async function produce(topic: string, files: readonly string[], command: Command
   const timeoutMs = Math.min(LOOKUP_WAIT_MS, options.timeoutMs);
   const demanding = await demandingReader(encoding, topic, { ...options, timeoutMs });
   const reader = demanding ?? encoding;
-  const { Producer } = await import("../../client/index.ts");
+  const { Producer } = await import("../../client/producer/producer.ts");
   const { CountedSends } = await import("../../client/producer/counted-sends.ts");
   await using producer = new Producer({
     bootstrapServers: options.bootstrapServer,

@@ -18,7 +18,7 @@ import type { OffsetMap } from "./offset-map.ts";
 import { RecordCursor } from "./record-cursor.ts";
 
 export interface CompactionRules {
-  readonly lastOffsets: Pick<OffsetMap, "get">;
+  readonly lastOffsets: Pick<OffsetMap, "isSuperseded">;
   /** The map covers all offsets below this one. Records at or above it are always kept. */
   readonly mappedEnd: Offset;
   readonly nowMs: number;
@@ -160,8 +160,8 @@ export class BatchCompaction {
       this.#recordsWithoutKeyCount++;
       return false;
     }
-    const last = lastOffsets.get(cursor.bytes, cursor.keyStart, cursor.keyEnd);
-    if (cursor.offset < last) return false;
+    const { bytes, keyEnd, keyStart } = cursor;
+    if (lastOffsets.isSuperseded(bytes, keyStart, keyEnd, cursor.offset)) return false;
     if (cursor.offset >= tombstonesKeptFrom) return true;
     if (cursor.hasValue) return true;
     const { unread } = this.#rules;

@@ -14,9 +14,11 @@ const HIGH = 5;
 const SLOT_WORDS = 6;
 export const OFFSET_MAP_ENTRY_BYTES = SLOT_WORDS * 4;
 const TWO_32 = 0x1_0000_0000;
+/** Their bits take 2 MiB. */
+const MARKED_OFFSETS_COUNT = 16 * 1024 * 1024;
 
 export interface OffsetMapOptions {
-  /** The most memory that the map may use. */
+  /** The most memory that the keys may use. */
   readonly bytes: number;
   /** The largest fraction of slots that may be filled, in (0, 1). */
   readonly loadFactor: number;
@@ -36,6 +38,9 @@ export class OffsetMap {
    * an empty slot. They are adjacent because a slot is rarely in the CPU cache.
    */
   readonly #table: Int32Array;
+  /** A bit for each offset from `#firstOffset` on, which is set once its key has a later offset. */
+  readonly #superseded: Uint8Array;
+  #firstOffset: Offset = 0;
   #count = 0;
 
   constructor(options: OffsetMapOptions) {
@@ -51,6 +56,7 @@ export class OffsetMap {
     this.#hash = new SipHash(options.hashKey);
     this.#words = new Int32Array(this.#hash.words.buffer);
     this.#table = new Int32Array(this.#slots * SLOT_WORDS);
+    this.#superseded = new Uint8Array(Math.min(entriesCountMax, MARKED_OFFSETS_COUNT) >>> 3);
   }
 
   get count(): number {
@@ -75,8 +81,12 @@ export class OffsetMap {
     const at = this.#find(bytes, start, end);
     if (table[at + LOW] === 0 && table[at + HIGH] === 0) {
       if (this.isFull) return false;
+      if (this.#count === 0) this.#firstOffset = offset;
       for (let word = 0; word < HASH_WORDS; word++) table[at + word] = this.#words[word] as number;
       this.#count++;
+    } else if (this.#offsetAt(at) < offset) {
+      const bit = this.#bitOf(this.#offsetAt(at));
+      if (bit >= 0) (this.#superseded[bit >>> 3] as number) |= 1 << (bit & 7);
     }
     const high = Math.floor((offset + 1) / TWO_32);
     table[at + HIGH] = high;
@@ -86,7 +96,26 @@ export class OffsetMap {
 
   /** The key's last offset; -1 if it is not here. */
   get(bytes: Uint8Array, start: number, end: number): Offset {
-    const at = this.#find(bytes, start, end);
+    return this.#offsetAt(this.#find(bytes, start, end));
+  }
+
+  /**
+   * Whether the key of the record at `offset` has a later offset. The record must have been added,
+   * or precede all that were. One that was added usually needs no second hash and no slot.
+   */
+  isSuperseded(bytes: Uint8Array, start: number, end: number, offset: Offset): boolean {
+    const bit = this.#bitOf(offset);
+    if (bit < 0) return offset < this.get(bytes, start, end);
+    return ((this.#superseded[bit >>> 3] as number) & (1 << (bit & 7))) !== 0;
+  }
+
+  /** Negative if the offset has no bit. */
+  #bitOf(offset: Offset): number {
+    const bit = offset - this.#firstOffset;
+    return bit < 8 * this.#superseded.length ? bit : -1;
+  }
+
+  #offsetAt(at: number): Offset {
     const low = (this.#table[at + LOW] as number) >>> 0;
     return (this.#table[at + HIGH] as number) * TWO_32 + low - 1;
   }

@@ -144,7 +144,9 @@ test("P20: a tombstone that goes too early, or that a member of the ISR has miss
     await compacted(fixture, retentionMs, [1, 2, 3]);
     // Whatever the topic says, it may go at once.
     const rules = { mappedEnd: 3, nowMs: WALL_EPOCH_MS, deleteRetentionMs: 0 };
-    const lastOffsets = { get: () => 1 };
+    const lastOffsets = {
+      isSuperseded: (...[, , , offset]: [Uint8Array, number, number, number]) => offset < 1,
+    };
     const left = new BatchCompaction(tombstone.header, recordsSection(tombstone), {
       ...rules,
       lastOffsets,

@@ -69,8 +69,8 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   {
     name: "last-value-removed",
     file: "src/core/record/batch-compaction.ts",
-    find: "if (cursor.offset < last) return false;",
-    replace: "if (cursor.offset <= last) return false;",
+    find: "keyEnd, cursor.offset)) return false;",
+    replace: "keyEnd, -1)) return false;",
     scenario: "crash-amid-a-cleaning",
     seeds: "cluster",
   },

@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { SipHash } from "../../../../src/core/base/sip-hash.ts";
@@ -106,6 +107,30 @@ describe("OffsetMap", () => {
     },
   );
 
+  test("knows which records are superseded: before, among and beyond those with a bit", async () => {
+    const log = fc.array(fc.record({ key: fc.nat(20), gap: fc.nat(3) }), {
+      maxLength: 80,
+      size: "max",
+    });
+    const base = fc.constantFrom(0, 2 ** 32 - 20, 2 ** 50);
+    const property = fc.property(log, base, fc.nat(30), (steps, baseOffset, cleanCount) => {
+      let next: number = baseOffset;
+      const records = steps.map(({ gap, key }) => {
+        next += 1 + gap;
+        return { key, bytes: utf8(`key ${key}`), offset: next };
+      });
+      const dirty = records.slice(cleanCount);
+      const options = { bytes: 10_000, loadFactor: 0.9, hashKey: new Uint8Array(16) };
+      const map = new OffsetMap({ ...options, entriesCountMax: dirty.length });
+      for (const { bytes, offset } of dirty) map.put(bytes, 0, bytes.length, offset);
+      for (const { bytes, key, offset } of records) {
+        const expected = dirty.some((later) => later.key === key && later.offset > offset);
+        expect(map.isSuperseded(bytes, 0, bytes.length, offset)).toBe(expected);
+      }
+    });
+    await fc.assert(property, { seed: 1 });
+  });
+
   test("takes no more memory than its entries need", () => {
     expect(mapOf({}).isFull).toBe(false);
     const small = new OffsetMap({
@@ -129,8 +154,12 @@ function compact(
   batch: Batch,
   change: { readonly map?: OffsetMap; readonly mappedEnd?: number; readonly nowMs?: number } = {},
 ): { readonly compaction: BatchCompaction; readonly left: Batch } {
+  // These maps have only the last record of each key.
+  const map = change.map ?? mapOf({ a: 13, b: 99, c: 12 });
   const compaction = new BatchCompaction(batch.header, recordsSection(batch), {
-    lastOffsets: change.map ?? mapOf({ a: 13, b: 99, c: 12 }),
+    lastOffsets: {
+      isSuperseded: (bytes, start, end, offset) => offset < map.get(bytes, start, end),
+    },
     mappedEnd: change.mappedEnd ?? 1_000,
     nowMs: change.nowMs ?? 5_000,
     deleteRetentionMs: 100,

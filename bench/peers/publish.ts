@@ -34,6 +34,7 @@ export interface Run {
   readonly options: string;
   readonly scale: number;
   readonly versions: Readonly<Record<string, string>>;
+  readonly machine: { readonly model: string; readonly node: string };
   readonly notes: readonly string[];
   readonly failures: readonly string[];
   readonly ratios: readonly {
@@ -81,7 +82,9 @@ export function sectionOf(runs: readonly Run[]): string {
     .map((run) => {
       const failures = run.failures.map((text) => `Failed: ${text.split(":")[0]}.`);
       const notes = [...run.notes.flatMap(caveatIn), ...failures];
-      return markdownOf(rowsIn(run), `From \`${run.options}\`.\n${run.caption}`, notes);
+      const { caption, machine, options } = run;
+      const source = `From \`${options}\`.\n${machine.model}, Node ${machine.node}; ${caption}`;
+      return markdownOf(rowsIn(run), source, notes);
     })
     .join("\n\n");
 }

@@ -22,6 +22,7 @@ function runOf(name: string, measured: Partial<Record<Side, Readings>>): Run {
     options: "--peers",
     scale: 1,
     versions,
+    machine: { model: `${name} CPU`, node: "v26.0.0" },
     notes: [`${name} note. A detail.`, "It used 3% of a core."],
     failures: [],
   };
@@ -33,6 +34,7 @@ const OLD = runOf("old", { ottla: { kilo: 20, batches: 10 }, kafka: { kilo: 10, 
 it("a row replaces its earlier version, and other rows stay with their run", () => {
   const runs = withRun([OLD], runOf("new", { ottla: { batches: 30 }, kafka: { batches: 60 } }));
   expect(sectionOf(runs)).toMatch(/new\..*0\.50x.*new note.*old\..*2\.00x.*old note/s);
+  expect(sectionOf(runs)).toMatch(/new CPU, Node v26.*0\.50x.*old CPU, Node v26.*2\.00x/s);
   expect(sectionOf(runs)).not.toMatch(/detail|of a core/);
   expect(sectionOf(runs)).not.toContain("0.25x");
   expect(headlinesOf(runs)).toContain("| higher | 30.0 MB/s | 60.0 MB/s | 0.50x |");

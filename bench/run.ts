@@ -84,7 +84,7 @@ const program = new Command("bench")
   )
   .option(
     "--baseline <directory>",
-    "with rows, clients, sdk-builds, json-service, bullmq, idle-cpu, overload-mixed, overload-grpc or streams-rate: compare with this built copy of Ottla",
+    "with rows, clients, sdk-builds, json-service, bullmq, idle-cpu, overload-mixed, overload-grpc, scrape or streams-rate: compare with this built copy of Ottla",
   )
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
@@ -186,7 +186,12 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   large: () => large(runs, 40 * Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),
   ...Object.fromEntries(NETWORK_WORKLOADS.map((name) => [name, () => acrossHosts(name, sizing)])),
-  ...Object.fromEntries(Object.entries(sweep).map(([name, row]) => [name, () => row(sizing)])),
+  ...Object.fromEntries(
+    Object.entries(sweep).map(([name, row]) => [
+      name,
+      () => row({ ...sizing, baseline: options.baseline }),
+    ]),
+  ),
 };
 
 // These run only when they are named, because they need 50 GB of disk, a baseline, or namespaces.

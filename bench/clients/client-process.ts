@@ -58,6 +58,14 @@ export class ClientProcess implements Disposable {
     return { ...result, topic };
   }
 
+  /** Like `produce`, but deletes the topic, so that writing it to the disk slows no later sample. */
+  async sampleProduce(load: Load): Promise<Result> {
+    const result = await this.produce(load);
+    await using admin = new Admin({ bootstrapServers: this.#cluster.bootstrapServers });
+    await admin.deleteTopics([result.topic]);
+    return result;
+  }
+
   consume(topic: string, load: Load): Promise<Result> {
     return this.#run("consume", topic, load);
   }

@@ -10,6 +10,8 @@ export interface Sweep {
   readonly runs: number;
   /** The fraction of the full load. */
   readonly scale: number;
+  /** The directory of another built copy of Ottla. */
+  readonly baseline?: string | undefined;
 }
 
 export type Rows = Readonly<Record<string, (sweep: Sweep) => Promise<Figure[]>>>;

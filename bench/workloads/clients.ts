@@ -16,7 +16,7 @@ const SIZES = [
   { title: "1 KiB", valueBytes: 1024, records: 100_000 },
   { title: "100 B", valueBytes: 100, records: 400_000 },
 ] as const;
-const PRODUCE_MS = 1_500;
+const PRODUCE_MS = 1_000;
 const WARM_UP_MS = 1_000;
 const WARM_UP = { valueBytes: 256, records: 60_000 } as const;
 /** Small records show a cost per record best. */
@@ -40,19 +40,14 @@ export async function clients(runs: number, baseline?: string): Promise<Figure[]
       brokers: 3,
       properties: { "group.initial.rebalance.delay.ms": "0" },
     });
-    await compareClients(cluster, installed, run, add);
+    await compareClients(cluster, installed, add);
     if (baseline !== undefined) await compareBuilds(cluster, resolve(baseline), add);
   }
   return [...figures.values()];
 }
 
 /** `directory` is where `@platformatic/kafka` is installed. */
-async function compareClients(
-  cluster: Cluster,
-  directory: string,
-  run: number,
-  add: Add,
-): Promise<void> {
+async function compareClients(cluster: Cluster, directory: string, add: Add): Promise<void> {
   using sdk = await ClientProcess.start(cluster, { driver: "sdk", directory: PACKAGE_ROOT });
   using kafkajs = await ClientProcess.start(cluster, { driver: "kafkajs", directory });
   using plt = await ClientProcess.start(cluster, { driver: "platformatic", directory });
@@ -60,13 +55,17 @@ async function compareClients(
   for (const [, client] of named) {
     await client.consume((await client.produce(WARM_UP)).topic, WARM_UP);
     // Without this, the client that goes first would meet cold brokers.
-    await client.produce(timed(1024, WARM_UP_MS));
+    await client.sampleProduce(timed(1024, WARM_UP_MS));
   }
-  const first = run % named.length;
-  const order = [...named.slice(first), ...named.slice(0, first)];
   const compare = async (title: string, measure: (client: ClientProcess) => Promise<Result>) => {
     const rates = new Map<ClientProcess, number>();
-    for (const [, client] of order) rates.set(client, (await measure(client)).recordsPerSecond);
+    // Each client goes first once, because the brokers' speed drifts within a run.
+    for (const first of named.keys()) {
+      for (const [, client] of [...named.slice(first), ...named.slice(0, first)]) {
+        const { recordsPerSecond } = await measure(client);
+        rates.set(client, (rates.get(client) ?? 0) + recordsPerSecond / named.length);
+      }
+    }
     const rateOf = (client: ClientProcess) => rates.get(client) ?? Number.NaN;
     for (const [name, client] of named) add(`${title}: ${name}`, "records/s", rateOf(client));
     for (const [name, client] of named.slice(1)) {
@@ -74,7 +73,9 @@ async function compareClients(
     }
   };
   for (const { title, valueBytes, records } of SIZES) {
-    await compare(`produce ${title}`, (client) => client.produce(timed(valueBytes, PRODUCE_MS)));
+    await compare(`produce ${title}`, (client) =>
+      client.sampleProduce(timed(valueBytes, PRODUCE_MS)),
+    );
     const filled = await sdk.produce({ valueBytes, records });
     const all = { valueBytes, records: filled.records };
     await compare(`consume ${title}`, (client) => client.consume(filled.topic, all));

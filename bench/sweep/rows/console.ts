@@ -1,7 +1,8 @@
 /** The broker's CPU for a scrape and for the console's requests, with ten times the topics and groups. */
 import { Admin, Producer } from "../../../src/client/index.ts";
 import { compareText } from "../../../src/core/base/text.ts";
-import { type Cluster, startCluster } from "../../../src/testing/index.ts";
+import type { Cluster } from "../../../src/testing/index.ts";
+import { type Build, startBuild, THIS_BUILD } from "../../peers/clusters.ts";
 import type { Figure } from "../../report.ts";
 import { compare } from "../compare.ts";
 import { clusterSeconds, microsPerUnit } from "../costs.ts";
@@ -29,7 +30,7 @@ const REQUESTS = {
   "/topics/topic-0/losses?of=topic": "group-0",
 };
 
-export const ROWS: Rows = { "console-requests": consoleRequests };
+export const ROWS: Rows = { "console-requests": consoleRequests, scrape };
 
 async function consoleRequests({ runs, scale }: Sweep): Promise<Figure[]> {
   const smallCount = Math.max(2 * PAGE_COUNT, Math.round(500 * scale));
@@ -49,22 +50,33 @@ async function consoleRequests({ runs, scale }: Sweep): Promise<Figure[]> {
     });
     figures.push(...compared);
   }
-  for (const [cluster, count] of [
-    [small, smallCount],
-    [large, largeCount],
-  ] as const) {
-    const values: number[] = [];
-    for (let run = 0; run <= runs; run++)
-      values.push(await millisOf(cluster, "/metrics", `{topic="topic-${count - 1}"} 1`));
-    const name = `broker CPU for a scrape: ${count} topics`;
-    figures.push({ name, unit: "ms", values: values.slice(1) });
+  return figures;
+}
+
+async function scrape({ baseline = THIS_BUILD.directory, runs, scale }: Sweep): Promise<Figure[]> {
+  const figures: Figure[] = [];
+  for (const full of [500, 5_000]) {
+    const count = Math.max(2 * PAGE_COUNT, Math.round(full * scale));
+    await using ours = await clusterOf(count);
+    await using theirs = await clusterOf(count, { directory: baseline });
+    const cost = (cluster: Cluster) => () =>
+      millisOf(cluster, "/metrics", `{topic="topic-${count - 1}"} 1`);
+    const compared = await compare({
+      title: `broker CPU for a scrape of ${count} topics`,
+      unit: "ms",
+      target: "at most 0.5x of release 0.6.0",
+      runs,
+      ours: ["this build", cost(ours)],
+      theirs: ["baseline", cost(theirs)],
+    });
+    figures.push(...compared);
   }
   return figures;
 }
 
 /** One broker, topics of one partition, half as many groups, one queue and one streams application. */
-async function clusterOf(topicsCount: number): Promise<Cluster> {
-  const cluster = await startCluster({ brokers: 1 });
+async function clusterOf(topicsCount: number, build: Build = THIS_BUILD): Promise<Cluster> {
+  const cluster = await startBuild(build, 1);
   try {
     const { bootstrapServers } = cluster;
     await using admin = new Admin({ bootstrapServers, requestTimeoutMs: 120_000 });

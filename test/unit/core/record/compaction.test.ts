@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { SipHash } from "../../../../src/core/base/sip-hash.ts";

@@ -21,6 +21,7 @@ import { kafkaStreams } from "./kafka-streams.ts";
 import { kafkatsFlow } from "./kafkats-flow.ts";
 import { kcat } from "./kcat.ts";
 import { loginsSuite } from "./logins.ts";
+import { logsAndMetrics } from "./logs-and-metrics.ts";
 import { fullMigration, migration } from "./migration/suites.ts";
 import { mirrorMaker } from "./mirror-maker.ts";
 import { nestjs } from "./nestjs.ts";
@@ -59,6 +60,7 @@ const SUITES: readonly Suite[] = [
   kafkaConnect,
   nestjs,
   outbox,
+  logsAndMetrics,
 ];
 const NAMES = [...CLIENTS.map(({ name }) => name), GRPCURL, ...SUITES.map(({ name }) => name)];
 const START_MS = 120_000;

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { DuckDBInstance } from "@duckdb/node-api";
 import { expect, it } from "vitest";
 import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { run } from "../../tools/compat/programs.ts";
 import { jsonLines } from "../support/cli.ts";
 import { newCase, recordsOf, useWorld } from "./support.ts";
@@ -45,7 +46,7 @@ it("takes an order to its topic, to the other database and to the files", async 
     (await duckdb.runAndReadAll(sql.replace("'lake/", `'${directory}/lake/`)))
       .getRowsJson()
       .map(String)
-      .sort();
+      .sort(compareText);
   await expect
     .poll(() => read(query!))
     .toEqual([

@@ -71,7 +71,8 @@ async function followPage(context: SuiteContext, programs: string): Promise<read
     await send();
     await arrived("after the start");
     await Promise.all([send(), ...brokerIds.map((id) => cluster.killBroker(id))]);
-    await send().finally(() => Promise.all(brokerIds.map((id) => cluster.startBroker(id))));
+    await send();
+    await Promise.all(brokerIds.map((id) => cluster.startBroker(id)));
     await allReplicasInSync(context);
     await send();
     await arrived("after the outage");

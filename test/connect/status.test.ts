@@ -1,7 +1,7 @@
 /** What a running `ottla connect` shows of itself, and how it ends. */
 import { expect, it } from "vitest";
 import type { ConnectorPage } from "../../src/api/http/v1/connectors-contract.ts";
-import { jsonLines } from "../support/cli.ts";
+import { jsonLines, ottla } from "../support/cli.ts";
 import type { WatchedProcess } from "../support/watched-process.ts";
 import { newCase, useWorld } from "./support.ts";
 
@@ -79,6 +79,17 @@ it("keeps the error that stopped it, until its status topic is deleted", async (
   expect((await command("status", name)).stderr).toContain(
     `no connector named ${name} has reported`,
   );
+});
+
+it("loads no library of the connectors to show their status", async () => {
+  const { file } = await newSource();
+  const loads = async (...words: string[]) => {
+    const line = ["connect", ...words, "-b", world.cluster.bootstrapServers.join()];
+    const { code, stderr } = await ottla(line, { environment: { NODE_DEBUG: "module" } });
+    return [code, /node_modules.(pg|hyparquet)\b/.test(stderr)];
+  };
+  expect(await loads("status")).toEqual([0, false]);
+  expect(await loads(file, "--check")).toEqual([0, true]);
 });
 
 it("creates its status topic again, if that is deleted while it runs", async () => {

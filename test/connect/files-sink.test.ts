@@ -82,7 +82,8 @@ it.each(["parquet", "jsonl"])(
       expect.stringMatching(/\/_positions\/0\/0000000001-[\w-]{36}-0{14}3$/),
     ]);
     const position = readFileSync(join(directory, "lake", positions[0]!), "utf8");
-    expect(JSON.parse(position)).toEqual({ version: 1, format, origin, offset: 4 });
+    const families = format === "jsonl" ? [] : expect.arrayContaining([["_offset", "exact"]]);
+    expect(JSON.parse(position)).toEqual({ version: 1, format, origin, offset: 4, families });
   },
 );
 
@@ -130,6 +131,17 @@ it("types columns by the header, and falls back to text instead of losing a digi
     { mixed: "1", later: null },
     { mixed: "one", later: true },
   ]);
+});
+
+it("keeps the files readable together when a number becomes a date", async () => {
+  const { select, send, start, stored } = await newSink();
+  await send([{ value: '{"a":"1.50"}', headers: typed({ a: "numeric(5,2)" }) }]);
+  const sink = start();
+  await stored(sink, 1);
+  await sink.stop();
+  await send([{ value: '{"a":"2027-01-02"}', headers: typed({ a: "date" }) }]);
+  await stored(start(), 2);
+  expect(await select("a", "ORDER BY _offset")).toEqual([{ a: "1.50" }, { a: "2027-01-02" }]);
 });
 
 it("stores each record once through kills, two copies and a deleted group", async () => {

@@ -1,6 +1,8 @@
-import { describe, expect, it } from "vitest";
+import { connect, createServer, type Socket } from "node:net";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { Producer } from "../../src/client/index.ts";
 import { avroSerializer, SchemaRegistry } from "../../src/client/schema/index.ts";
+import { freePorts } from "../../src/main/local-cluster.ts";
 import type { WatchedProcess } from "../support/watched-process.ts";
 import { deadLettersOf, newTopic, typed } from "./sink-support.ts";
 import { newCase, useWorld } from "./support.ts";
@@ -94,6 +96,7 @@ describe("rows", () => {
       { value: '{"sku":8,"a":null}' },
       { value: '{"sku":9}' },
       { key: "9", value: null },
+      { value: '{"sku":null}' },
     ]);
     await caughtUp(sink);
     expect(await sql("SELECT id = 1 AS first, sku, a, b, twice FROM t ORDER BY sku")).toEqual([
@@ -102,9 +105,9 @@ describe("rows", () => {
     ]);
   });
 
-  it("reads Avro, and sends a record with an unknown schema to the dead letters", async () => {
+  it("reads Avro, waits for the registry, and sends a record with an unknown schema to the dead letters", async () => {
     const { caughtUp, name, send, sql, start, topic } = await newSink();
-    const url = world.cluster.schemaRegistryUrl!;
+    const url = world.cluster.httpUrl;
     const registry = new SchemaRegistry({ url });
     const fields = [
       { name: "n", type: "long" },
@@ -114,7 +117,10 @@ describe("rows", () => {
     const serialize = avroSerializer(registry, { schema, autoRegisterSchemas: true });
     const value = await serialize({ n: 2n ** 62n + 1n, s: "x" }, { topic });
     await send([{ value }, { value: Buffer.from([0, 0, 0, 9, 9, 1]) }]);
-    await caughtUp(start(["--schema-registry-url", url]));
+    const waiting = start(["--registry-url", `http://127.0.0.1:${(await freePorts(1))[0]}`]);
+    await waiting.until("it waits for the registry", () => waiting.stderr.includes("trying again"));
+    await waiting.stop();
+    await caughtUp(start(["--registry-url", url]));
     expect(await sql("SELECT * FROM t")).toEqual([{ n: "4611686018427387905", s: "x" }]);
     await expect.poll(() => deadLettersOf(world, name)).toEqual([[1, expect.any(String)]]);
   });
@@ -271,6 +277,33 @@ describe("faults", () => {
     await (await newTopic(world, topic))(numbered(10, 5));
     await obey(/created again/);
     expect((await sql("SELECT n FROM t")).map(({ n }) => +n)).toEqual([0, 3, 10, 11, 12, 13, 14]);
+  });
+
+  it("connects again when its connection goes silent", async () => {
+    const { caughtUp, name, send, start, topic, url, write } = await newSink();
+    const sockets: Socket[] = [];
+    const proxy = createServer((near) => {
+      const far = connect(world.postgres.port, "127.0.0.1");
+      sockets.push(
+        near.on("error", () => undefined),
+        far.on("error", () => undefined),
+      );
+      near.pipe(far).pipe(near);
+    });
+    await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+    onTestFinished(() => {
+      for (const socket of sockets) socket.destroy();
+      proxy.close();
+    });
+    const { port } = proxy.address() as { port: number };
+    write({ toPostgres: [{ name, url: url.replace(/:\d+/, `:${port}`), topics: [topic] }] });
+    const sink = start();
+    await send(numbered(0, 1));
+    await caughtUp(sink);
+    for (const socket of sockets) socket.unpipe();
+    await send(numbered(1, 1));
+    await caughtUp(sink);
+    expect(sink.stderr).toContain("has gone silent");
   });
 
   it("skips aborted records, and moves past the last markers", async () => {

@@ -1,11 +1,16 @@
 /** The S3 adapter and a broker against a real server. One file, because each start costs 15 s. */
-import { afterAll, expect, it, vi } from "vitest";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { openObjectStore } from "../../src/adapters/object-store/open-object-store.ts";
 import { PAGE_COUNT } from "../../src/adapters/object-store/store-calls.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { startS3Server } from "../../tools/s3/s3-server.ts";
 import { objectStoreSuite } from "../conformance/object-store.suite.ts";
+import { spawnCommand } from "../support/cli.ts";
+import { WatchedProcess } from "../support/watched-process.ts";
 
 const server = await startS3Server();
 afterAll(() => server.stop());
@@ -61,4 +66,33 @@ it("a broker refuses a bucket that does not exist", async () => {
     code: "INVALID_CONFIG",
     message: expect.stringContaining("create the bucket"),
   });
+});
+
+it("a sink continues in a bucket where it has stopped", async () => {
+  await using cluster = await startCluster({ brokers: 1, topics: ["orders"] });
+  await using producer = new Producer(cluster.clientOptions);
+  const directory = mkdtempSync(join(tmpdir(), "ottla-sink-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const [file, url] = [join(directory, "connect.yaml"), server.urlOf("lake")];
+  const sink = { name: "lake", url, topics: ["orders"], format: "jsonl" };
+  writeFileSync(file, JSON.stringify({ toFiles: [sink] }));
+  const store = await openObjectStore(url, { environment });
+  const stored = async () => {
+    const keys = (await store.list("orders/")).objects.map(({ key }) => key);
+    const files = keys.filter((key) => key.endsWith(".jsonl")).map((key) => store.get(key));
+    return (
+      Buffer.concat((await Promise.all(files)) as Uint8Array[])
+        .toString()
+        .match(/"n":\d/g) ?? []
+    );
+  };
+  for (const n of [1, 2]) {
+    await producer.send({ topic: "orders", key: "k", value: `{"n":${n}}` });
+    const words = ["connect", file, "-b", cluster.bootstrapServers.join()];
+    const running = new WatchedProcess(spawnCommand(words, { environment }));
+    onTestFinished(async () => void (await running.stop("SIGKILL")));
+    await running.until("it is stored", async () => (await stored()).includes(`"n":${n}`));
+    await running.stop();
+  }
+  expect((await stored()).toSorted()).toEqual(['"n":1', '"n":2']);
 });

@@ -105,7 +105,7 @@ const LAYERS = {
   resources: layer(`${COMMON} core/metadata schema client client/schema`, "node: yaml zod"),
   connect: layer(
     `${COMMON} ports adapters/system adapters schema client client/schema streams resources`,
-    "node: zod pg pg-connection-string pg-copy-streams hyparquet-writer",
+    "node: zod pg pg-connection-string hyparquet-writer",
   ),
   "api/http": layer(
     `${API} core/registry server/concurrency adapters/system adapters schema client streams connect/status ${services("inspect gateway registry")}`,

@@ -48,7 +48,7 @@ export function checkJson(json: string): void {
   try {
     const value: unknown = JSON.parse(json);
     // `stringify` escapes only the surrogates that lack their other half.
-    if (/\\ud[89a-f]/i.test(json) && /(?<!\\)(?:\\\\)*\\ud[89a-f]/.test(JSON.stringify(value)))
+    if (json.includes("\\u") && /(?<!\\)(?:\\\\)*\\ud[89a-f]/.test(JSON.stringify(value)))
       throw new Error("a string has half of a surrogate pair");
   } catch (thrown) {
     throw new Refusal(`not valid JSON: ${(thrown as Error).message}`);

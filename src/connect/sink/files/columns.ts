@@ -7,7 +7,7 @@ import type { Entry } from "../target.ts";
 export const DATE_COLUMN = "record_date";
 /** A file takes memory for each row of each column, and some records use their fields as a map. */
 const CELLS_MAX = 4_000_000;
-const COLUMNS_MAX = 1_000;
+export const COLUMNS_MAX = 1_000;
 const YEAR_10000_MS = 253_402_300_800_000;
 
 export interface FileColumn {
@@ -31,6 +31,7 @@ export function columnsOf(entries: readonly Entry[]): FileColumn[] {
     values: entries.map(of),
   });
   const rest = column("_value", "json", ({ fields, value }) => (fields ? "null" : `${value}`));
+  let last: { headers: RawRecord["headers"]; json: string } = { headers: [], json: "[]" };
   const own = [
     column("_partition", "int4", ({ raw }) => `${raw.partition}`),
     column("_offset", "int8", ({ raw }) => `${raw.offset}`),
@@ -39,7 +40,17 @@ export function columnsOf(entries: readonly Entry[]): FileColumn[] {
     column("_key_base64", "text", ({ key, raw }) =>
       key === undefined && raw.key !== null ? `"${raw.key.toString("base64")}"` : "null",
     ),
-    column("_headers", "json", ({ raw }) => JSON.stringify(raw.headers.map(printHeader))),
+    column("_headers", "json", ({ raw: { headers } }) => {
+      // Neighbours mostly have the same headers, and then share one text.
+      const isSame =
+        headers.length === last.headers.length &&
+        headers.every(
+          ({ key, value }, at) =>
+            key === last.headers[at]!.key && value && last.headers[at]!.value?.equals(value),
+        );
+      if (!isSame) last = { headers, json: JSON.stringify(headers.map(printHeader)) };
+      return last.json;
+    }),
     column("_deleted", "bool", ({ value }) => `${value === null}`),
     rest,
   ];

@@ -18,6 +18,8 @@ const NAME = /\/(\d{10})-[\w-]+-(\d{15})$/;
 
 export interface JournalEntry extends Position {
   readonly format: string;
+  /** Each typed field, and the family of its type in the first file that had it. */
+  readonly families: readonly (readonly [string, string])[];
   /** The end of the range that starts at `offset`, if its files may be incomplete. */
   readonly planned?: number;
 }

@@ -1,7 +1,7 @@
 /** Writes columns as Parquet. A column has a type only if that holds each of its values exactly, and is text otherwise. */
 import { parquetWriteBuffer, type SchemaElement } from "hyparquet-writer";
 import { decimalOf, fitsFloat, isNumber, plainText } from "../core/json-values.ts";
-import type { FileColumn } from "./columns.ts";
+import { COLUMNS_MAX, type FileColumn } from "./columns.ts";
 
 interface Kind {
   readonly element: Omit<SchemaElement, "name">;
@@ -12,6 +12,13 @@ interface Kind {
 const DAY_MS = 86_400_000;
 /** The most digits of a decimal that readers take. */
 const PRECISION_MAX = 38;
+
+const FAMILIES = Object.entries({
+  bool: /^bool/,
+  exact: /^(?:int\d|numeric)/,
+  float: /^float/,
+  time: /^(?:date|timestamp)/,
+});
 
 const text = (read: Kind["read"]): Kind => ({
   element: { type: "BYTE_ARRAY", converted_type: "UTF8" },
@@ -66,8 +73,7 @@ const timestamp = (isAdjustedToUTC: boolean): Kind => ({
 
 const decimal = (precision: number, scale: number): Kind => ({
   element: {
-    type: "FIXED_LEN_BYTE_ARRAY",
-    type_length: 16,
+    ...(precision <= 18 ? { type: "INT64" } : { type: "FIXED_LEN_BYTE_ARRAY", type_length: 16 }),
     converted_type: "DECIMAL",
     precision,
     scale,
@@ -105,9 +111,20 @@ function convert({ read }: Kind, values: FileColumn["values"]): unknown[] | unde
   return data;
 }
 
+/** A reader of several files finds a common type only within a family, or if one of them is text. */
+export function keepReadable(columns: readonly FileColumn[], families: Map<string, string>): void {
+  for (const column of columns) {
+    const family = FAMILIES.find(([, types]) => types.test(column.type ?? ""))?.[0];
+    if (family === undefined) continue;
+    if (!families.has(column.name) && families.size < COLUMNS_MAX)
+      families.set(column.name, family);
+    if (families.get(column.name) !== family) column.type = "text";
+  }
+}
+
 export function parquetOf(columns: readonly FileColumn[]): Uint8Array {
   const schema: SchemaElement[] = [];
-  const columnData: { name: string; data: unknown[] }[] = [];
+  const columnData: { name: string; data: unknown[]; statistics: boolean }[] = [];
   for (const { name, type, values } of columns) {
     // Nulls alone show no type, and a wrong one would change the type that readers find for all files.
     if (type === undefined && values.every((json) => json === undefined || json === "null"))
@@ -116,7 +133,8 @@ export function parquetOf(columns: readonly FileColumn[]): Uint8Array {
       const data = convert(kind, values);
       if (data === undefined) continue;
       schema.push({ name, repetition_type: "OPTIONAL", ...kind.element });
-      columnData.push({ name, data });
+      // Comparing JSON would cost more than encoding it, and no query gains from its bounds.
+      columnData.push({ name, data, statistics: kind !== JSON_TEXT });
       break;
     }
   }

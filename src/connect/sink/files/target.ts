@@ -4,8 +4,8 @@ import type { ObjectStore } from "../../../ports/object-store.ts";
 import { stopped } from "../../connector.ts";
 import type { Chunk, Entry, Lane, Position, Target } from "../target.ts";
 import { columnsOf, DATE_COLUMN, jsonLinesOf, timeOf } from "./columns.ts";
-import { Journal } from "./journal.ts";
-import { parquetOf } from "./parquet.ts";
+import { Journal, type JournalEntry } from "./journal.ts";
+import { keepReadable, parquetOf } from "./parquet.ts";
 
 const ENCODERS = { parquet: parquetOf, jsonl: jsonLinesOf };
 const DAY_MS = 86_400_000;
@@ -20,12 +20,13 @@ export interface FilesOptions {
 
 interface Progress {
   readonly journal: Journal;
+  readonly families: Map<string, string>;
   /** The end of a range that an earlier owner began, and its records that have been read again. */
   redo: { readonly end: number; entries: Entry[] } | undefined;
 }
 
 export class FilesTarget implements Target {
-  readonly chunkBytes: number = 48 * 2 ** 20;
+  readonly chunkBytes: number = 32 * 2 ** 20;
   readonly waitMs: number;
   readonly #options: FilesOptions;
   readonly #progress = new Map<Lane, Progress>();
@@ -39,15 +40,20 @@ export class FilesTarget implements Target {
     const { format, store } = this.#options;
     return this.#forEach(lanes, async (lane) => {
       const journal = new Journal(store, folderOf(lane, "partition"));
-      const start = { format, origin: lane.origin, offset: lane.offset };
+      const start: JournalEntry = {
+        families: [],
+        format,
+        origin: lane.origin,
+        offset: lane.offset,
+      };
       const entry = (await journal.claim(randomUUID())) ?? start;
       await journal.append(entry);
       if (entry.format !== format)
         throw stopped(
           `${lane.topic} is stored as ${entry.format} in ${store.url}; give ${format} another url`,
         );
-      const redo = "planned" in entry ? { end: entry.planned, entries: [] } : undefined;
-      this.#progress.set(lane, { journal, redo });
+      const redo = entry.planned === undefined ? undefined : { end: entry.planned, entries: [] };
+      this.#progress.set(lane, { journal, redo, families: new Map(entry.families) });
       return entry;
     });
   }
@@ -76,9 +82,11 @@ export class FilesTarget implements Target {
 
   async #writeRange(lane: Lane, end: number, entries: readonly Entry[]): Promise<void> {
     const { format, signal, store } = this.#options;
-    const { journal, redo } = this.#progress.get(lane)!;
+    const { families, journal, redo } = this.#progress.get(lane)!;
     const { offset, origin, partition, topic } = lane;
-    if (entries.length > 0) await journal.append({ format, origin, offset, planned: end });
+    const append = (range: { offset: number; planned?: number }) =>
+      journal.append({ format, origin, families: [...families], ...range });
+    if (entries.length > 0) await append({ offset, planned: end });
     const name = `${partition}-${String(offset).padStart(16, "0")}-${origin}.${format}`;
     for (const [day, ofDay] of Map.groupBy(entries, ({ raw }) =>
       Math.floor(timeOf(raw) / DAY_MS),
@@ -86,11 +94,13 @@ export class FilesTarget implements Target {
       signal.throwIfAborted();
       const date = new Date(day * DAY_MS).toISOString().slice(0, 10);
       const key = `${topic}/${DATE_COLUMN}=${date}/${name}`;
+      const columns = columnsOf(ofDay);
+      if (format === "parquet") keepReadable(columns, families);
       // The file of the first try may have records that compaction has removed since.
       if (redo !== undefined && (await store.get(key, { start: 0, end: 1 }))) continue;
-      await store.put(key, [ENCODERS[format](columnsOf(ofDay))]);
+      await store.put(key, [ENCODERS[format](columns)]);
     }
-    await journal.append({ format, origin, offset: end });
+    await append({ offset: end });
     lane.offset = end;
   }
 

@@ -136,6 +136,8 @@ function formOf(
       return places.map((place, at) => {
         const json = values[place] ?? "null";
         if (json !== "null") return encoders[at]!(json);
+        if (key.includes(columns[at]!.name))
+          throw new Refusal(`the field ${names[place]} is null, and part of the key`);
         const nulls = parsedOrNull(headerText(raw, JSON_NULLS_HEADER) ?? "null");
         return Array.isArray(nulls) && nulls.includes(names[place]) ? '"null"' : "NULL";
       });

@@ -36,7 +36,7 @@ interface Destination extends Mapping {
 }
 
 export class PostgresTarget implements Target {
-  readonly chunkBytes: number = 4 * 2 ** 20;
+  readonly chunkBytes: number = 2 * 2 ** 20;
   readonly waitMs = 0;
   readonly #client: Client;
   readonly #destinations = new Map<string, Destination>();
@@ -162,7 +162,7 @@ export class PostgresTarget implements Target {
 
 /**
  * A statement may wait for a lock or rewrite a table, so it has no deadline. To tell that from a host
- * that has vanished, a second connection asks whether a session that has gone silent still exists.
+ * that has vanished, a second connection asks whether a session that has gone silent is at work.
  */
 async function watch(
   client: Client,
@@ -176,9 +176,9 @@ async function watch(
   });
   const ask = async (): Promise<void> => {
     const other = await again();
-    const query = "SELECT FROM pg_stat_activity WHERE pid = $1";
+    const query = "SELECT FROM pg_stat_activity WHERE pid = $1 AND state <> 'idle'";
     const { rowCount } = await other.query(query, [pid]).finally(() => other.end());
-    if (rowCount === 0) throw new Error("PostgreSQL has ended the session");
+    if (rowCount === 0) throw new Error("the connection to PostgreSQL has gone silent");
   };
   const timer = setInterval(() => {
     if (isSilent) ask().catch((error: Error) => client.connection.stream.destroy(error));

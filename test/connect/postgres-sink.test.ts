@@ -306,6 +306,26 @@ describe("faults", () => {
     expect(sink.stderr).toContain("has gone silent");
   });
 
+  it("keeps the positions of several topics apart", async () => {
+    const { name, sql, start, url, write } = await newCase(world);
+    const topics = ["b", "a"].map((table) => `${name}.${table}`);
+    const sends = await Promise.all(topics.map((each) => newTopic(world, each, { partitions: 2 })));
+    write({ toPostgres: [{ name, url, topics }] });
+    const query = `SELECT (SELECT count(*) FROM b) || ' ' || (SELECT count(*) FROM a) || ' ' || sum(next_offset) AS counts FROM ottla_positions`;
+    const sink = start();
+    for (const round of [1, 2]) {
+      await Promise.all([sends[0]!(numbered(0, 500)), sends[1]!(numbered(0, 7))]);
+      const counts = async () => (await sql(query).catch(() => []))[0]?.counts;
+      const wanted = `${500 * round} ${7 * round} ${507 * round}`;
+      await sink.until(wanted, async () => (await counts()) === wanted);
+      // The group gets its offsets after the reader has looked for markers.
+      await sink.until("the group has them", async () => {
+        const offsets = await world.admin.listGroupOffsets(`connect.${name}`);
+        return offsets.reduce((sum, { offset }) => sum + offset, 0) === 507 * round;
+      });
+    }
+  });
+
   it("skips aborted records, and moves past the last markers", async () => {
     const { caughtUp, name, sql, start, topic } = await newSink();
     await using producer = new Producer({ ...world.cluster.clientOptions, transactionalId: name });

@@ -16,6 +16,7 @@ import { applyCheck } from "./workloads/apply.ts";
 import { cleaner, cleanerKeys } from "./workloads/cleaner.ts";
 import { clients } from "./workloads/clients.ts";
 import { commits } from "./workloads/commits.ts";
+import { CONNECT_ROWS } from "./workloads/connect/connect.ts";
 import { coordinator } from "./workloads/coordinator.ts";
 import { cores, coresUnreplicated, idleCpu } from "./workloads/cores.ts";
 import { failover } from "./workloads/failover.ts";
@@ -72,7 +73,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds json-service apply latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; sweep, or its parts: ${Object.keys(sweep).join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds json-service apply latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-steps streams-grace streams-trickle streams-scan streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; connect, or its parts: ${Object.keys(CONNECT_ROWS).join(" ")}; sweep, or its parts: ${Object.keys(sweep).join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -102,13 +103,13 @@ const program = new Command("bench")
   .option("--set <key=value...>", "with rows: broker settings for this build")
   .option(
     "--node-options <text>",
-    "with rows, cores or idle-cpu: options for the node processes of this build's brokers",
+    "with rows, cores or idle-cpu: options for the node processes of this build's brokers; with connect: of its connectors",
   )
   .option("--kafka <host:port>", "with --peers: use a running Kafka cluster")
   .option("--ottla <host:port>", "with --peers: use a running Ottla cluster")
   .option(
     "--scale <share>",
-    "with rows, sweep, cores, remote, large or network-*: fraction of the full load; below 1 is a trial run",
+    "with rows, sweep, connect, cores, remote, large or network-*: fraction of the full load; below 1 is a trial run",
     "1",
   )
   .option("--svg <file>", "with --peers: also write a chart to this file")
@@ -187,7 +188,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   slope: () => memorySlope(Number(options.gigabytes)),
   ...Object.fromEntries(NETWORK_WORKLOADS.map((name) => [name, () => acrossHosts(name, sizing)])),
   ...Object.fromEntries(
-    Object.entries(sweep).map(([name, row]) => [
+    Object.entries({ ...sweep, ...CONNECT_ROWS }).map(([name, row]) => [
       name,
       () => row({ ...sizing, baseline: options.baseline }),
     ]),
@@ -196,7 +197,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
 
 // These run only when they are named, because they need 50 GB of disk, a baseline, or namespaces.
 const onRequest: readonly string[] = ["large", "sdk-builds", "json-service", ...NETWORK_WORKLOADS];
-const named = options.only?.flatMap((name) => (name === "sweep" ? Object.keys(sweep) : name));
+const partsOf: Readonly<Record<string, object>> = { sweep, connect: CONNECT_ROWS };
+const named = options.only?.flatMap((name) => (partsOf[name] ? Object.keys(partsOf[name]) : name));
 const chosen = named ?? Object.keys(workloads).filter((name) => !onRequest.includes(name));
 const figures: Figure[] = [];
 for (const name of chosen) {

@@ -181,10 +181,29 @@ it("lets no edit of the file skip changes or delete the keys of another table", 
   );
   test.describe({ tables: ["items", "more"] });
   await test.sql("ALTER TABLE items DROP CONSTRAINT items_pkey, ADD PRIMARY KEY (id, n)");
-  expect(await test.refusal()).toContain("is no longer id");
+  expect(await test.refusal()).toContain("is now (id integer, n text), but the keys in");
   await world.admin.deleteTopics([`connect.${test.name}.state`]);
   expect(await test.refusal()).toContain("another cluster may use it");
   expect(await test.records("items")).toHaveLength(1);
+});
+
+it("keeps one spelling of its keys in a topic, also while it runs and after a drop", async () => {
+  const test = await sourceCase(world, ITEMS + fill(1, 1), items);
+  const run = await test.follow();
+  await test.sql("ALTER TABLE items ALTER id TYPE bigint; UPDATE items SET n = 'y'");
+  await test.untilEqual(run, "items");
+  await test.sql("ALTER TABLE items ALTER id TYPE text; UPDATE items SET n = 'z'");
+  await expect.poll(() => run.child.exitCode).toBe(3);
+  expect(run.stderr).toContain("is now (id text), but the keys in");
+  await test.command("drop", test.file, test.name);
+  expect(await test.refusal()).toContain("are (id integer)");
+  expect(await test.lines("items")).toEqual([
+    '{"id":1} {"id":1,"n":"x"}',
+    '{"id":1} {"id":1,"n":"y"}',
+  ]);
+  await world.admin.deleteTopics([`${test.name}.public.items`]);
+  await test.follow();
+  expect(await test.lines("items")).toEqual(['{"id":"1"} {"id":"1","n":"z"}']);
 });
 
 it("prints the SQL that is missing, changes nothing, and runs with exactly that", async () => {
@@ -234,7 +253,7 @@ it("continues from a state as the first release with connectors stored it", asyn
   const facts = [
     `table ${found.oid} ${found.entry} ${found.revision}`,
     `topic ${topic!.id} 0 -1 row`,
-    'key ["id"]',
+    "key id integer",
     "column 1 23 id",
     "column 2 25 n",
     `file ${found.oid} ${found.relfilenode} `,
@@ -249,7 +268,13 @@ it("continues from a state as the first release with connectors stored it", asyn
       key: `topic ${topic!.name}`,
       value: JSON.stringify({
         version: 1,
-        state: { oid: found.oid, name: '"public"."items"', key: ["id"], facts },
+        state: {
+          oid: found.oid,
+          name: '"public"."items"',
+          keyForm: "id integer",
+          key: ["id"],
+          facts,
+        },
       }),
     },
     { key: "handled", value: '{"version":1,"state":null}' },

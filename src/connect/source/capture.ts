@@ -110,29 +110,25 @@ export class Capture {
   async #prepare(client: Client): Promise<Survey> {
     const { context, settings, state } = this.#options;
     this.#isOutdated = false;
-    const before = await survey(settings, client, context);
-    stopAtProblems([
-      ...(await stateFindings(settings, before, state, context)),
-      ...before.findings,
-    ]);
-    const configs = { "cleanup.policy": "compact", "max.message.bytes": BATCH_BYTES_MAX };
-    await ensureTopics(
-      context,
-      settings.tables.flatMap(({ partitions, topic }) =>
-        topic ? { name: topic, partitions, configs } : [],
-      ),
-    );
-    if (before.sql !== undefined) await client.query(before.sql);
     const found = await survey(settings, client, context);
-    stopAtProblems(found.findings);
+    stopAtProblems([...(await stateFindings(settings, found, state, context)), ...found.findings]);
+    const configs = { "cleanup.policy": "compact", "max.message.bytes": BATCH_BYTES_MAX };
+    const missing = settings.tables.flatMap(({ partitions, topic: name }) =>
+      name === undefined || found.topics.some((each) => each.name === name)
+        ? []
+        : { name, partitions, configs },
+    );
+    if (missing.length > 0) await ensureTopics(context, missing);
+    if (found.sql !== undefined) await client.query(found.sql);
+    if (missing.length > 0 || found.sql !== undefined) return await this.#prepare(client);
     for (const wanted of settings.tables) {
       const { facts, verdict } = this.#judge(wanted, found);
       const key = keyOf(wanted);
       const [name, stored] = [quoteTable(wanted), state.get(key)];
-      const { oid } = found.tables.get(name)!;
+      const { keyForm, oid } = found.tables.get(name)!;
       // This claims the topic in a commit before its first records, which stay in the log if they are aborted.
-      if (stored?.oid !== oid && stored?.name !== name)
-        state.set(key, { oid, name, key: [], facts: [] });
+      if ((stored?.oid !== oid && stored?.name !== name) || stored.keyForm !== keyForm)
+        state.set(key, { oid, name, keyForm, key: [], facts: [] });
       if (verdict === "grown") state.set(key, { ...state.get(key)!, facts: [...facts.keys()] });
     }
     return found;

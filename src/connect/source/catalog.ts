@@ -4,7 +4,7 @@ import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
 import { type Column, parseLsn } from "./core/pgoutput.ts";
 import type { Server } from "./core/position.ts";
-import type { TypedColumn } from "./row-shape.ts";
+import { keyFormOf, type TypedColumn } from "./row-shape.ts";
 
 export interface CatalogTable extends TableName {
   readonly oid: number;
@@ -15,6 +15,7 @@ export interface CatalogTable extends TableName {
   readonly mayChange: boolean;
   readonly hasRowSecurity: boolean;
   readonly key: readonly string[];
+  readonly keyForm: string;
   readonly isKeyDeferrable: boolean;
   readonly columns: readonly CatalogColumn[];
   /** The table and its partitions at any depth. */
@@ -86,7 +87,13 @@ export async function readTables(
     ({ name, schema }) => `(${escapeLiteral(schema)}, ${escapeLiteral(name)})`,
   );
   const { rows } = await client.query<{ found: CatalogTable }>(TABLES(names.join(", ")));
-  return new Map(rows.map(({ found }) => [quoteTable(found), found]));
+  const types = new TypeNames(client);
+  const byName = new Map<string, CatalogTable>();
+  for (const { found } of rows) {
+    const typed = await types.of(found.columns.filter(({ name }) => found.key.includes(name)));
+    byName.set(quoteTable(found), { ...found, keyForm: keyFormOf(typed, found.key) });
+  }
+  return byName;
 }
 
 export interface Publication {
@@ -173,7 +180,7 @@ export class TypeNames {
   async of(columns: readonly Column[]): Promise<TypedColumn[]> {
     const typed: TypedColumn[] = [];
     for (const { name, typeModifier, typeOid } of columns)
-      typed.push({ name, type: await this.#name(typeOid, typeModifier) });
+      typed.push({ name, typeModifier, type: await this.#name(typeOid, typeModifier) });
     return typed;
   }
 

@@ -7,6 +7,24 @@ import { type Format, type ToJson, toJsonOf } from "./values.ts";
 export interface TypedColumn {
   readonly name: string;
   readonly type: string;
+  readonly typeModifier: number;
+}
+
+/**
+ * Equal for two keys that spell each row alike. Another spelling is another key in the topic, but may be
+ * the same row in a sink, where the old key's tombstone would then delete it.
+ */
+export function keyFormOf(columns: readonly TypedColumn[], key: readonly string[]): string {
+  const parts = key.map((name) => {
+    const { type = "missing", typeModifier = -1 } =
+      columns.find((each) => each.name === name) ?? {};
+    if (type === "bpchar" && typeModifier > 0) return `${name} char(${typeModifier - 4})`;
+    return `${name} ${type
+      .replace(/^int\d$/, "integer")
+      .replace("varchar", "text")
+      .replace(/\(\d\)/, "")}`;
+  });
+  return parts.join(", ");
 }
 
 type Headers = readonly { readonly key: string; readonly value: Buffer | string }[];
@@ -28,8 +46,6 @@ export interface ShapeOptions {
 
 export class RowShape {
   readonly columns: readonly TypedColumn[];
-  /** False if the columns lack a part of the key. */
-  readonly hasKey: boolean;
   readonly #fields: readonly Field[];
   readonly #keyFields: readonly Field[];
   readonly #jsonFields: readonly Field[];
@@ -41,16 +57,15 @@ export class RowShape {
         .map((name) => columns.findIndex((column) => column.name === name))
         .filter((index) => index >= 0)
         .map((index, place) => {
-          const { name, type } = columns[index]!;
-          const label = `${place === 0 ? "{" : ","}${JSON.stringify(name)}:`;
-          return { name, type, index, label, toJson: toJsonOf(type, format) };
+          const column = columns[index]!;
+          const label = `${place === 0 ? "{" : ","}${JSON.stringify(column.name)}:`;
+          return { ...column, index, label, toJson: toJsonOf(column.type, format) };
         });
     this.columns = columns;
     this.#fields = fieldsOf(
       columns.map(({ name }) => name).filter((name) => only?.includes(name) ?? true),
     );
     this.#keyFields = fieldsOf(key);
-    this.hasKey = this.#keyFields.length === key.length;
     const isRow = format === "row";
     this.#jsonFields = this.#fields.filter(({ type }) => isRow && /^jsonb?$/.test(type));
     const types = Object.fromEntries(this.#fields.map(({ name, type }) => [name, type]));

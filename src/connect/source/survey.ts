@@ -11,7 +11,7 @@ import {
   readServer,
   readTables,
 } from "./catalog.ts";
-import type { Facts } from "./core/facts.ts";
+import type { Facts, TableState } from "./core/facts.ts";
 import { whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import {
@@ -106,37 +106,22 @@ export async function stateFindings(
           `cleanup.policy of ${topic.name} is ${policy}, so retention would delete rows; expected compact`,
         ),
       );
-    if (stored?.oid === table.oid || stored?.name === name) {
-      if (stored.key.length > 0 && stored.key.join("\0") !== table.key.join("\0"))
-        findings.push(problem(keyMessage(settings, name, stored.key)));
-      continue;
-    }
-    // A snapshot deletes the keys that its table lacks.
-    const partitions = topic.partitions.map(({ partition }) => ({
-      topic: topic.name,
-      partition,
-      offset: "end" as const,
-    }));
-    if (
-      (await admin.listOffsets(partitions, { isolationLevel: "read_uncommitted" })).some(
-        ({ offset }) => offset > 0,
-      )
-    )
-      findings.push(
-        problem(
-          `the topic ${topic.name} has records that this connector did not copy from ${name}; give the table another topic`,
-        ),
-      );
+    const isClaimed = stored?.oid === table.oid || stored?.name === name;
+    if (isClaimed && (stored.keyForm === table.keyForm || table.key.length === 0)) continue;
+    const ends = await admin.listOffsets(
+      topic.partitions.map(({ partition }) => ({ topic: topic.name, partition, offset: "end" })),
+      { isolationLevel: "read_uncommitted" },
+    );
+    if (ends.every(({ offset }) => offset === 0)) continue;
+    // A snapshot would delete the keys that its table lacks.
+    const foreign = `the topic ${topic.name} has records that this connector did not copy from ${name}; give the table another topic`;
+    findings.push(problem(isClaimed ? keyMessage(wanted, stored, table.keyForm) : foreign));
   }
   return findings;
 }
 
-export function keyMessage(
-  { name }: SourceSettings,
-  table: string,
-  key: readonly string[],
-): string {
-  return `the primary key of ${table} is no longer ${key.join(", ")}, which its records have as their key. Prepare the topic's consumers, run "ottla connect drop FILE ${name}" and start again, which replaces every key`;
+export function keyMessage({ topic }: WantedTable, stored: TableState, keyForm: string): string {
+  return `the primary key of ${stored.name} is now (${keyForm}), but the keys in ${topic} are (${stored.keyForm}). Give the table another topic in the file, and let its consumers and sinks start anew from that`;
 }
 
 /** `table` may be older than the survey, as a snapshot sees it. */
@@ -155,7 +140,7 @@ export function factsOf(
   const topic = topics.find(({ name }) => name === wanted.topic);
   const lossEpoch = Math.max(-1, ...(topic?.partitions.map((each) => each.lossEpoch ?? -1) ?? []));
   add(`topic ${topic?.id} ${topic?.rewindEpoch ?? 0} ${lossEpoch} ${format}`);
-  add(`key ${JSON.stringify(table.key)}`);
+  add(`key ${table.keyForm}`);
   for (const { hasMissing, labels, name, number, typeOid } of copiedColumns(
     wanted,
     table,

@@ -7,7 +7,7 @@ import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
 import { copiedColumns } from "./requirements.ts";
-import { RowShape, type TypedColumn } from "./row-shape.ts";
+import { keyFormOf, RowShape, type TypedColumn } from "./row-shape.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey } from "./survey.ts";
@@ -117,9 +117,12 @@ export class Tables implements Disposable {
   /** The topics must have exactly the changes before the snapshot. A table that has been replaced since is left for the next one. */
   async copy(wanted: WantedTable, snapshot: Snapshot, survey: Survey, pause: Pause): Promise<void> {
     const { context, settings, state } = this.#options;
+    const surveyed = survey.tables.get(quoteTable(wanted))!;
     const table = await snapshot.lock(wanted);
-    if (table === undefined || table.oid !== survey.tables.get(quoteTable(wanted))?.oid) return;
-    const stored = { oid: table.oid, name: quoteTable(wanted), key: table.key, facts: [] };
+    if (table === undefined || table.oid !== surveyed.oid || table.keyForm !== surveyed.keyForm)
+      return;
+    const { key, keyForm, oid } = table;
+    const stored = { oid, name: quoteTable(wanted), keyForm, key, facts: [] };
     const columns = copiedColumns(wanted, table, survey.server.version);
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
@@ -145,7 +148,7 @@ export class Tables implements Disposable {
     } else {
       // From the first record on, the topic gets every change, also if the snapshot is interrupted.
       state.set(keyOf(wanted), stored);
-      const shape = new RowShape(typed, { key: table.key, format: settings.format });
+      const shape = new RowShape(typed, { key, format: settings.format });
       await topic.replace(
         { shape, batches: batches() },
         { timeMs: Date.now(), lsn: snapshot.lsn, xid: null },
@@ -178,7 +181,9 @@ export class Tables implements Disposable {
         only: wanted.columns,
         format: settings.format,
       });
-      if (!shape.hasKey) throw stopped(keyMessage(settings, stored.name, stored.key));
+      const keyForm = keyFormOf(shape.columns, stored.key);
+      if (keyForm !== stored.keyForm && wanted.topic !== undefined)
+        throw stopped(keyMessage(wanted, stored, keyForm));
       route = { wanted, shape };
     }
     this.#routes.set(oid, route);

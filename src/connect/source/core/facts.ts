@@ -11,6 +11,8 @@ export interface TableState {
   readonly oid: number;
   /** In quotes, with its schema. */
   readonly name: string;
+  /** The names and types in the topic's keys, such as `id integer`. */
+  readonly keyForm: string;
   /** The key's columns. Empty while the table's changes are left to its first snapshot. */
   readonly key: readonly string[];
   /** Empty until a snapshot has ended. */

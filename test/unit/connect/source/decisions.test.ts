@@ -73,7 +73,7 @@ describe("repeated transactions", () => {
 });
 
 it("compares a table again if a fact goes, or a harmful one comes", () => {
-  const stored = { oid: 1, name: "t", key: ["id"], facts: ["a"] };
+  const stored = { oid: 1, name: "t", keyForm: "id integer", key: ["id"], facts: ["a"] };
   const judge = (facts: Record<string, boolean>) =>
     judgeFacts(
       stored,

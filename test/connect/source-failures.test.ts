@@ -187,6 +187,16 @@ it("lets no edit of the file skip changes or delete the keys of another table", 
   expect(await test.records("items")).toHaveLength(1);
 });
 
+it("brings a topic up to date that the file had left for another one", async () => {
+  const test = await sourceCase(world, ITEMS + fill(1, 1), items);
+  await (await test.follow()).stop();
+  test.describe({ tables: [{ table: "items", topic: `${test.name}.other` }] });
+  await test.sql("UPDATE items SET n = 'y'");
+  await (await test.follow()).stop();
+  test.describe(items);
+  await test.untilEqual(await test.follow(), "items");
+});
+
 it("keeps one spelling of its keys in a topic, also while it runs and after a drop", async () => {
   const test = await sourceCase(world, ITEMS + fill(1, 1), items);
   const run = await test.follow();

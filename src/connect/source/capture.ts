@@ -56,6 +56,7 @@ export class Capture {
     const client = await this.#connect();
     const writer = new Writer(producer, state, context);
     let found = await this.#prepare(client);
+    state.followOnly(settings.tables.map(keyOf));
     const { server } = found;
     const stream = await this.#connect(true);
     if (server.slot === undefined) {

@@ -143,8 +143,7 @@ export class PostgresSource implements Connector {
       await this.#withState(context, async (producer, state) => {
         if (state.get("position") === undefined) return;
         state.set("position", undefined);
-        for (const key of state.tableKeys())
-          state.set(key, { ...state.get(key)!, key: [], facts: [] });
+        state.followOnly([]);
         await new Writer(producer, state, context).commit();
         dropped.push("the stored position");
       });

@@ -69,10 +69,12 @@ export class SourceState {
     this.#changed.add(key);
   }
 
-  tableKeys(): TableKey[] {
-    return [...this.#values.keys()].filter((key): key is TableKey =>
-      /^(?:outbox$|topic )/.test(key),
-    );
+  /** Leaves each other table to a new snapshot, because it is about to miss changes. Its topic stays claimed. */
+  followOnly(keys: readonly TableKey[]): void {
+    for (const key of this.#values.keys() as Iterable<TableKey>) {
+      if (!/^(?:outbox$|topic )/.test(key) || keys.includes(key)) continue;
+      this.set(key, { ...this.get(key)!, key: [], facts: [] });
+    }
   }
 
   /** The records for what has changed since `markCommitted`. */

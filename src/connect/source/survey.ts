@@ -121,7 +121,7 @@ export async function stateFindings(
 }
 
 export function keyMessage({ topic }: WantedTable, stored: TableState, keyForm: string): string {
-  return `the primary key of ${stored.name} is now (${keyForm}), but the keys in ${topic} are (${stored.keyForm}). Give the table another topic in the file, and let its consumers and sinks start anew from that`;
+  return `the primary key of ${stored.name} is now (${keyForm}), but the keys in ${topic} are (${stored.keyForm}). Give the table another topic in the file, and let its consumers start anew from that, and its sinks with an empty table`;
 }
 
 /** `table` may be older than the survey, as a snapshot sees it. */

@@ -197,6 +197,17 @@ it("brings a topic up to date that the file had left for another one", async () 
   await test.untilEqual(await test.follow(), "items");
 });
 
+it("stops when its topic gets more partitions", async () => {
+  const test = await sourceCase(world, ITEMS + fill(1, 1), items);
+  const run = await test.follow();
+  await world.admin.createPartitions(
+    { topic: `${test.name}.public.items`, count: 2 },
+    { confirm: true },
+  );
+  await expect.poll(() => run.child.exitCode).toBe(3);
+  expect(run.stderr).toContain("has 2 partitions, but its keys were placed in 1");
+});
+
 it("keeps one spelling of its keys in a topic, also while it runs and after a drop", async () => {
   const test = await sourceCase(world, ITEMS + fill(1, 1), items);
   const run = await test.follow();
@@ -263,6 +274,7 @@ it("continues from a state as the first release with connectors stored it", asyn
   const facts = [
     `table ${found.oid} ${found.entry} ${found.revision}`,
     `topic ${topic!.id} 0 -1 row`,
+    "partitions 1",
     "key id integer",
     "column 1 23 id",
     "column 2 25 n",
@@ -282,6 +294,7 @@ it("continues from a state as the first release with connectors stored it", asyn
           oid: found.oid,
           name: '"public"."items"',
           keyForm: "id integer",
+          partitionsCount: 1,
           key: ["id"],
           facts,
         },

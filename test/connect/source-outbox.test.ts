@@ -63,6 +63,12 @@ it("leaves a row that cannot be sent in the table, with the reason, and sends th
   );
 });
 
+it("demands a zone for deliver_at", async () => {
+  const test = await sourceCase(world, OUTBOX.replace("timestamptz", "timestamp(3)"), outbox);
+  await test.sql((await test.refusal()).match(/ALTER TABLE.*;/)![0]);
+  expect((await test.command(test.file, "--check")).code).toBe(0);
+});
+
 it("sends each row once after a kill before the deletion, and after a lost slot", async () => {
   const test = await sourceCase(world, OUTBOX, outbox);
   const run = await test.follow();

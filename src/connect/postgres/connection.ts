@@ -1,6 +1,7 @@
 /** Connections to PostgreSQL, and the fields of the file that describe one. */
 import { addAbortListener } from "node:events";
 import { resolve } from "node:path";
+import { unescape as unescapeUrl } from "node:querystring";
 import { Client, DatabaseError, escapeIdentifier } from "pg";
 import { parse, toClientConfig } from "pg-connection-string";
 import { isLoopback } from "../../client/security.ts";
@@ -59,7 +60,18 @@ export function databaseOf(
     return passwordEnv && read("passwordEnv", passwordEnv);
   };
   password();
-  return { url, password };
+  return { url: withPaths(url, directory), password };
+}
+
+/** A certificate's path is relative to the file. libpq's `system` stands for the usual authorities. */
+function withPaths(url: string, directory: string): string {
+  return url.replace(
+    /(?<=[?&])(sslrootcert|sslcert|sslkey)=([^&]*)/g,
+    (_, name: string, path: string) =>
+      path === "system"
+        ? "ssl=true"
+        : `${name}=${encodeURIComponent(resolve(directory, unescapeUrl(path)))}`,
+  );
 }
 
 /** With these, a value has one text, and a commit is durable, whatever the defaults of the server and the user are. */
@@ -107,6 +119,8 @@ export async function connect(database: Database, options: ConnectOptions): Prom
   } catch (thrown) {
     const { code = "", message } = thrown as NodeJS.ErrnoException;
     const said = `cannot connect to PostgreSQL at ${client.host}:${client.port}: ${message || code}`;
+    if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+      throw stopped(`${said}. Use a name that the certificate has`);
     if (/does not support SSL/.test(message) || /CERT|_SIGNATURE/.test(code))
       throw stopped(
         `${said}. Add sslrootcert=FILE to the URL, or sslmode=disable if the network is private`,

@@ -162,7 +162,7 @@ async function loadLanes(
     const at = `${start.topic}-${start.partition}`;
     if (origin !== start.origin || offset > ends[index]!.offset)
       throw stopped(
-        `${at} is not the log that was stored up to offset ${offset}: the topic was created again, rewound or restored, or has had an unclean election. To store all that it has now, beside what is stored already, ${target.howToForget(start, "topic")}`,
+        `${at} is not the log that was stored up to offset ${offset}: the topic was created again, rewound or restored, or has had an unclean election. To store all that it has now, ${target.howToForget(start, "topic")}`,
       );
     if (offset < start.offset)
       throw stopped(

@@ -117,7 +117,7 @@ export class Capture {
     const missing = settings.tables.flatMap(({ partitions, topic: name }) =>
       name === undefined || found.topics.some((each) => each.name === name)
         ? []
-        : { name, partitions, configs },
+        : { name, partitions: partitions ?? state.get(`topic ${name}`)?.partitionsCount, configs },
     );
     if (missing.length > 0) await ensureTopics(context, missing);
     if (found.sql !== undefined) await client.query(found.sql);
@@ -127,9 +127,12 @@ export class Capture {
       const key = keyOf(wanted);
       const [name, stored] = [quoteTable(wanted), state.get(key)];
       const { keyForm, oid } = found.tables.get(name)!;
+      const partitionsCount =
+        found.topics.find((each) => each.name === wanted.topic)?.partitions.length ?? 0;
+      const isSameTable = stored?.oid === oid || stored?.name === name;
       // This claims the topic in a commit before its first records, which stay in the log if they are aborted.
-      if ((stored?.oid !== oid && stored?.name !== name) || stored.keyForm !== keyForm)
-        state.set(key, { oid, name, keyForm, key: [], facts: [] });
+      if (!isSameTable || stored.keyForm !== keyForm || stored.partitionsCount !== partitionsCount)
+        state.set(key, { oid, name, keyForm, partitionsCount, key: [], facts: [] });
       if (verdict === "grown") state.set(key, { ...state.get(key)!, facts: [...facts.keys()] });
     }
     return found;

@@ -97,6 +97,13 @@ export function tableFindings(
       `the primary key of the outbox ${name} must be an integer column named id`,
     );
     need(
+      table.columns.every(
+        (column) => column.name !== "deliver_at" || column.typeOid === TIMESTAMPTZ_OID,
+      ),
+      `deliver_at of ${name} must be a timestamptz, because a time without a zone is ambiguous`,
+      `ALTER TABLE ${name} ALTER deliver_at TYPE timestamptz USING deliver_at AT TIME ZONE 'UTC';`,
+    );
+    need(
       table.mayChange,
       `${user} may not delete the rows of ${name} that it has sent`,
       `GRANT UPDATE, DELETE ON ${name} TO ${role};`,
@@ -138,6 +145,7 @@ export function tableFindings(
 }
 
 const INTEGER_OIDS = [20, 23];
+const TIMESTAMPTZ_OID = 1184;
 const OUTBOX_NEEDS = ["topic", "value", "error"];
 
 function outboxSql(name: string, role: string): string {

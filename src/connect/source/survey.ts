@@ -24,6 +24,9 @@ import {
 import type { SourceState, TableKey } from "./state.ts";
 import type { Format } from "./values.ts";
 
+const START_ANEW =
+  "Give the table another topic in the file, and let its consumers start anew from that, and its sinks with an empty table";
+
 export interface SourceSettings {
   readonly name: string;
   /** Of the slot and of the publication. */
@@ -107,21 +110,24 @@ export async function stateFindings(
         ),
       );
     const isClaimed = stored?.oid === table.oid || stored?.name === name;
-    if (isClaimed && (stored.keyForm === table.keyForm || table.key.length === 0)) continue;
+    let message = `the topic ${topic.name} has records that this connector did not copy from ${name}; give the table another topic`;
+    if (isClaimed && stored.partitionsCount !== topic.partitions.length)
+      message = `${topic.name} has ${topic.partitions.length} partitions, but its keys were placed in ${stored.partitionsCount}. ${START_ANEW}`;
+    else if (isClaimed && stored.keyForm !== table.keyForm && table.key.length > 0)
+      message = keyMessage(wanted, stored, table.keyForm);
+    else if (isClaimed) continue;
     const ends = await admin.listOffsets(
       topic.partitions.map(({ partition }) => ({ topic: topic.name, partition, offset: "end" })),
       { isolationLevel: "read_uncommitted" },
     );
-    if (ends.every(({ offset }) => offset === 0)) continue;
-    // A snapshot would delete the keys that its table lacks.
-    const foreign = `the topic ${topic.name} has records that this connector did not copy from ${name}; give the table another topic`;
-    findings.push(problem(isClaimed ? keyMessage(wanted, stored, table.keyForm) : foreign));
+    // A snapshot would delete the keys that its table lacks, and a sink would mix old and new keys.
+    if (ends.some(({ offset }) => offset > 0)) findings.push(problem(message));
   }
   return findings;
 }
 
 export function keyMessage({ topic }: WantedTable, stored: TableState, keyForm: string): string {
-  return `the primary key of ${stored.name} is now (${keyForm}), but the keys in ${topic} are (${stored.keyForm}). Give the table another topic in the file, and let its consumers start anew from that, and its sinks with an empty table`;
+  return `the primary key of ${stored.name} is now (${keyForm}), but the keys in ${topic} are (${stored.keyForm}). ${START_ANEW}`;
 }
 
 /** `table` may be older than the survey, as a snapshot sees it. */
@@ -140,6 +146,7 @@ export function factsOf(
   const topic = topics.find(({ name }) => name === wanted.topic);
   const lossEpoch = Math.max(-1, ...(topic?.partitions.map((each) => each.lossEpoch ?? -1) ?? []));
   add(`topic ${topic?.id} ${topic?.rewindEpoch ?? 0} ${lossEpoch} ${format}`);
+  add(`partitions ${topic?.partitions.length}`);
   add(`key ${table.keyForm}`);
   for (const { hasMissing, labels, name, number, typeOid } of copiedColumns(
     wanted,

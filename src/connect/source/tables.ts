@@ -110,19 +110,21 @@ export class Tables implements Disposable {
 
   /** Leaves the table's changes to its next snapshot. */
   ignore(wanted: WantedTable): void {
-    this.#options.state.set(keyOf(wanted), undefined);
+    const { state } = this.#options;
+    state.set(keyOf(wanted), { ...state.get(keyOf(wanted))!, key: [], facts: [] });
     this.#routes.clear();
   }
 
   /** The topics must have exactly the changes before the snapshot. A table that has been replaced since is left for the next one. */
   async copy(wanted: WantedTable, snapshot: Snapshot, survey: Survey, pause: Pause): Promise<void> {
     const { context, settings, state } = this.#options;
+    const claim = state.get(keyOf(wanted))!;
     const surveyed = survey.tables.get(quoteTable(wanted))!;
     const table = await snapshot.lock(wanted);
-    if (table === undefined || table.oid !== surveyed.oid || table.keyForm !== surveyed.keyForm)
+    if (table === undefined || table.oid !== surveyed.oid || table.keyForm !== claim.keyForm)
       return;
-    const { key, keyForm, oid } = table;
-    const stored = { oid, name: quoteTable(wanted), keyForm, key, facts: [] };
+    const { key, oid } = table;
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [] };
     const columns = copiedColumns(wanted, table, survey.server.version);
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");

@@ -54,7 +54,7 @@ export function columnsOf(entries: readonly Entry[]): FileColumn[] {
     column("_deleted", "bool", ({ value }) => `${value === null}`),
     rest,
   ];
-  // Readers ignore the case of names.
+  // Readers ignore the case of names, so the spellings of a field share a column, unless one record has both.
   const taken = new Set([DATE_COLUMN, "", ...own.map(({ name }) => name)]);
   const most = Math.min(COLUMNS_MAX, CELLS_MAX / entries.length);
   const byName = new Map<string, FileColumn>();
@@ -62,13 +62,14 @@ export function columnsOf(entries: readonly Entry[]): FileColumn[] {
     const others: string[] = [];
     for (const [index, name] of fields?.names.entries() ?? []) {
       const [value, type] = [fields!.values[index]!, types?.get(name)];
-      let found = byName.get(name);
-      if (!found && byName.size < most && !taken.has(name.toLowerCase()) && !name.includes("\0")) {
+      const folded = name.toLowerCase();
+      let found = byName.get(folded);
+      if (!found && byName.size < most && !taken.has(folded) && !name.includes("\0")) {
         found = { name, type, values: new Array(entries.length) };
-        byName.set(name, found);
-        taken.add(name.toLowerCase());
+        byName.set(folded, found);
       }
-      if (found === undefined) others.push(`${JSON.stringify(name)}:${value}`);
+      if (found === undefined || found.values[row] !== undefined)
+        others.push(`${JSON.stringify(name)}:${value}`);
       else {
         found.values[row] = value;
         if (found.type !== type) found.type = undefined;

@@ -40,11 +40,17 @@ const INTEGER: Kind = {
   },
 };
 
+/** A reader turns the column into doubles if another file has a fraction in it. */
+const SAFE_INTEGER: Kind = {
+  ...INTEGER,
+  read: (json) => (Number.isSafeInteger(Number(json)) ? INTEGER.read(json) : undefined),
+};
+
 const double = (fits: (json: string) => boolean): Kind => ({
   element: { type: "DOUBLE" },
   read: (json) => (fits(json) ? Number(plainText(json)) : undefined),
 });
-const NUMBER = double((json) => isNumber(json) && fitsFloat(json, 64));
+const NUMBER = double((json) => isNumber(json) && !/^-?\d{16,}$/.test(json) && fitsFloat(json, 64));
 const FLOAT = double((json) => fitsFloat(plainText(json), 64));
 
 /** `Date.parse` takes 30 February for a day in March. */
@@ -89,7 +95,7 @@ const decimal = (precision: number, scale: number): Kind => ({
 
 /** The kinds to try, in order. */
 function kindsOf(type: string | undefined): Kind[] {
-  if (type === undefined) return [BOOLEAN, INTEGER, NUMBER];
+  if (type === undefined) return [BOOLEAN, SAFE_INTEGER, NUMBER];
   if (type.endsWith("[]")) return [];
   const [name = "", precision, scale] = type.split(/[(,)]/);
   if (name === "numeric" && Number(precision) <= PRECISION_MAX)

@@ -39,7 +39,7 @@ export class FilesTarget implements Target {
   load(lanes: readonly Lane[]): Promise<Position[]> {
     const { format, store } = this.#options;
     return this.#forEach(lanes, async (lane) => {
-      const journal = new Journal(store, folderOf(lane, "partition"));
+      const journal = new Journal(store, folderOf(lane));
       const start: JournalEntry = {
         families: [],
         format,
@@ -59,7 +59,10 @@ export class FilesTarget implements Target {
   }
 
   howToForget(lane: Lane, scope: "topic" | "partition"): string {
-    return `delete the folder ${folderOf(lane, scope)} in ${this.#options.store.url}`;
+    const { url } = this.#options.store;
+    // Readers order a key's records by their offsets, which a new log uses again.
+    if (scope === "topic") return `move the folder ${lane.topic}/ out of ${url}`;
+    return `delete the folder ${folderOf(lane)} in ${url}`;
   }
 
   async write(chunk: Chunk, settle: () => Promise<void>): Promise<void> {
@@ -121,6 +124,6 @@ export class FilesTarget implements Target {
 }
 
 /** Readers skip a folder that starts with an underscore, and no glob for the format matches its names. */
-function folderOf({ partition, topic }: Lane, scope: "topic" | "partition"): string {
-  return `${topic}/_positions/${scope === "topic" ? "" : `${partition}/`}`;
+function folderOf({ partition, topic }: Lane): string {
+  return `${topic}/_positions/${partition}/`;
 }

@@ -1,12 +1,19 @@
 /** Writes records as rows, with one statement for all that have the same form. */
 import { type Client, escapeIdentifier } from "pg";
 import { headerText } from "../../../client/index.ts";
-import { stopped } from "../../connector.ts";
+import { describeFinding, stopAtProblems, stopped } from "../../connector.ts";
 import { JSON_NULLS_HEADER } from "../../core/row-headers.ts";
 import { encoderOf } from "../core/column-types.ts";
 import { type Fields, fieldsOf, parsedOrNull, Refusal } from "../core/json-values.ts";
 import type { Entry } from "../target.ts";
-import { type Column, grow, type Table, type TypedFields } from "./table.ts";
+import {
+  type Column,
+  grow,
+  loopProblem,
+  orderFinding,
+  type Table,
+  type TypedFields,
+} from "./table.ts";
 
 /** In a table that the sink creates, the column for keys that are not JSON objects. */
 const KEY_COLUMN = "_key";
@@ -42,6 +49,10 @@ export async function writeRows(
   if (isKeyNew && first === undefined) return found;
   key ??= keyFieldsOf(first!, [KEY_COLUMN]).names;
   if (mode === "upsert" && key.length === 0) throw new Refusal("the record has no usable key");
+  stopAtProblems(loopProblem(found));
+  const copied = key.length > 0 ? entries.find(({ types }) => types !== undefined) : undefined;
+  const order = copied && orderFinding(found, key, copied.fields?.names);
+  if (order !== undefined) throw stopped(describeFinding(order));
   const rows = entries.map((entry) => rowOf(entry, key));
   const filled = rows.filter(({ entry }) => entry.value !== null);
   const table = found.isOwn ? await grow(client, found, filled, isKeyNew ? key : undefined) : found;

@@ -12,7 +12,7 @@ import { connect, type Database, databaseOf, quoteTable } from "../../postgres/c
 import { type PostgresEntry, type SinkSettings, settingsOf } from "../format.ts";
 import { checkSink, runSink } from "../sink.ts";
 import { positionsCreation, positionsName } from "./positions.ts";
-import { NAME_BYTES_MAX, readTable } from "./table.ts";
+import { loopProblem, NAME_BYTES_MAX, orderFinding, readTable } from "./table.ts";
 import { type Mapping, PostgresTarget } from "./target.ts";
 
 /** Its mode is not known before its topic exists. */
@@ -158,8 +158,12 @@ async function checkTable(client: Client, { key, mode, table }: Wanted): Promise
     `${name} has row security, which may hide rows`,
     `ALTER ROLE ${user} BYPASSRLS;`,
   );
-  const found = own.mayUse && mode === "upsert" ? await readTable(client, name) : undefined;
-  if (found === undefined || (found.isOwn && found.columns.length === 0)) return findings;
+  const found = own.mayUse ? await readTable(client, name) : undefined;
+  if (found !== undefined) findings.push(...loopProblem(found));
+  if (found === undefined || mode !== "upsert" || (found.isOwn && found.columns.length === 0))
+    return findings;
+  const order = orderFinding(found, key ?? found.keys[0] ?? [], []);
+  if (order !== undefined) findings.push(order);
   const isKey = (names: readonly string[]) => `${names.toSorted()}` === `${key?.toSorted()}`;
   if (key === undefined)
     need(

@@ -1,5 +1,6 @@
 /** Reads a target table from the catalog, and changes the columns of one that a sink has created. */
 import { type Client, DatabaseError, escapeIdentifier } from "pg";
+import { advice, type Finding, problem } from "../../connector.ts";
 import { quoteTable, type TableName } from "../../postgres/connection.ts";
 import { inferredType, widerType } from "../core/column-types.ts";
 import { type Fields, Refusal, type Types } from "../core/json-values.ts";
@@ -16,6 +17,10 @@ export interface Table {
   /** The columns of each index that an upsert can use, the primary key's first. */
   readonly keys: readonly (readonly string[])[];
   readonly hasPrimaryKey: boolean;
+  /** Whether it is in the publication of a `fromPostgres`. */
+  readonly isCaptured: boolean;
+  /** The SQL that drops each constraint between rows. `columns` is set for a unique index. */
+  readonly links: readonly { readonly columns: readonly string[] | null; readonly drop: string }[];
 }
 
 export interface Column {
@@ -31,6 +36,15 @@ export interface Column {
 const TABLE = `
 SELECT obj_description(c.oid, 'pg_class') IS NOT DISTINCT FROM '${OWN_COMMENT}' AS "isOwn",
   EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate) AS "hasPrimaryKey",
+  EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid
+    WHERE starts_with(pubname, 'ottla_') AND (prrelid = c.oid OR prrelid IN (SELECT pg_partition_ancestors(c.oid)))) AS "isCaptured",
+  ARRAY(SELECT json_build_object(
+      'columns', ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey[:indnkeyatts - 1])),
+      'drop', coalesce((SELECT format('ALTER TABLE %s DROP CONSTRAINT %I;', c.oid::regclass, conname) FROM pg_constraint
+        WHERE conindid = indexrelid AND contype IN ('p', 'u')), format('DROP INDEX %s;', indexrelid::regclass)))
+    FROM pg_index WHERE indrelid = c.oid AND indisunique
+    UNION ALL SELECT json_build_object('columns', NULL, 'drop', format('ALTER TABLE %s DROP CONSTRAINT %I;', conrelid::regclass, conname))
+    FROM pg_constraint WHERE contype IN ('f', 'x') AND c.oid IN (conrelid, confrelid) AND conparentid = 0) AS links,
   ARRAY(SELECT to_json(ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey[:indnkeyatts - 1]) ORDER BY attnum))
     FROM pg_index WHERE indrelid = c.oid AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL
     ORDER BY NOT indisprimary) AS keys,
@@ -51,6 +65,38 @@ FROM pg_class c WHERE c.oid = to_regclass($1)`;
 export async function readTable(client: Client, name: string): Promise<Table | undefined> {
   const { rows } = await client.query(TABLE, [name]);
   return rows[0] && { ...rows[0], name };
+}
+
+/**
+ * Rows of other keys and tables arrive in another order than they were written, so a constraint between rows
+ * would refuse or delete some. An index that includes the key cannot, nor can one on a sequence of the table's own.
+ */
+export function orderFinding(
+  table: Table,
+  key: readonly string[],
+  fields: readonly string[] | undefined,
+): Finding | undefined {
+  const drops = table.links
+    .filter(({ columns }) => columns === null || !key.every((name) => columns.includes(name)))
+    .filter(
+      ({ columns }) =>
+        !columns?.some(
+          (name) =>
+            fields?.includes(name) === false &&
+            table.columns.some((each) => each.name === name && each.isSerial),
+        ),
+    )
+    .map(({ drop }) => drop);
+  if (drops.length === 0) return undefined;
+  const text = `a copy of a PostgreSQL table gets its rows in another order, so ${table.name} must have no foreign key and no other unique index`;
+  return advice(text, drops.sort((left, right) => left.localeCompare(right)).join("\n"));
+}
+
+/** The sink would overwrite the application's rows with older ones, and each of its writes would be captured again. */
+export function loopProblem({ isCaptured, isOwn, name }: Table): Finding[] {
+  return isCaptured && !isOwn
+    ? [problem(`${name} is a table that a source reads; give the sink another database or table`)]
+    : [];
 }
 
 /** It has no columns until the first record arrives. */

@@ -75,7 +75,10 @@ export class PostgresTarget implements Target {
   }
 
   howToForget({ partition, topic }: Lane, scope: "topic" | "partition"): string {
-    const { positions } = this.#destinations.get(topic)!;
+    const { mode, positions, table } = this.#destinations.get(topic)!;
+    // The new log may lack the tombstones for the rows that the table has.
+    if (scope === "topic" && mode === "upsert")
+      return `run:\n    TRUNCATE ${quoteTable(table)}; ${positions.deletion()}`;
     return `run:\n    ${positions.deletion(scope === "topic" ? undefined : partition)}`;
   }
 
@@ -133,6 +136,10 @@ export class PostgresTarget implements Target {
       const { code = "", detail, message } = thrown as DatabaseError;
       const state = thrown instanceof DatabaseError ? code : "";
       const said = detail === undefined ? message : `${message} (${detail})`;
+      if (/used by a view/.test(said) && state === "0A000")
+        throw stopped(
+          `a column of ${table.name} needs another type: ${said}. Drop the view, start the sink, and create the view again`,
+        );
       if (OF_RECORD.test(state) || thrown instanceof Refusal)
         await this.#client.query("ROLLBACK TO part; RELEASE part");
       else throw OF_TABLE.test(state) ? stopped(`cannot write to ${table.name}: ${said}`) : thrown;

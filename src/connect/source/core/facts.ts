@@ -13,6 +13,8 @@ export interface TableState {
   readonly name: string;
   /** The names and types in the topic's keys, such as `id integer`. */
   readonly keyForm: string;
+  /** Of the topic. With another number, keys would move to other partitions. */
+  readonly partitionsCount: number;
   /** The key's columns. Empty while the table's changes are left to its first snapshot. */
   readonly key: readonly string[];
   /** Empty until a snapshot has ended. */

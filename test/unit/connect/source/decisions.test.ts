@@ -73,7 +73,14 @@ describe("repeated transactions", () => {
 });
 
 it("compares a table again if a fact goes, or a harmful one comes", () => {
-  const stored = { oid: 1, name: "t", keyForm: "id integer", key: ["id"], facts: ["a"] };
+  const stored = {
+    oid: 1,
+    name: "t",
+    keyForm: "id integer",
+    partitionsCount: 1,
+    key: ["id"],
+    facts: ["a"],
+  };
   const judge = (facts: Record<string, boolean>) =>
     judgeFacts(
       stored,

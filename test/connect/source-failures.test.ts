@@ -201,7 +201,7 @@ it("stops when its topic gets more partitions", async () => {
   const test = await sourceCase(world, ITEMS + fill(1, 1), items);
   const run = await test.follow();
   await world.admin.createPartitions(
-    { topic: `${test.name}.public.items`, count: 2 },
+    { topic: `${test.name}.public.items`, partitions: 2 },
     { confirm: true },
   );
   await expect.poll(() => run.child.exitCode).toBe(3);

@@ -78,7 +78,7 @@ export class PostgresTarget implements Target {
     const { mode, positions, table } = this.#destinations.get(topic)!;
     // The new log may lack the tombstones for the rows that the table has.
     if (scope === "topic" && mode === "upsert")
-      return `run:\n    TRUNCATE ${quoteTable(table)}; ${positions.deletion()}`;
+      return `delete its rows from ${quoteTable(table)}, and run:\n    ${positions.deletion()}`;
     return `run:\n    ${positions.deletion(scope === "topic" ? undefined : partition)}`;
   }
 

@@ -9,6 +9,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { type ParsedSchema, SchemaError } from "../../core/model/schema-types.ts";
 import type { Context } from "../connector.ts";
 import { TYPES_HEADER } from "../core/row-headers.ts";
+import { avroColumnsOf } from "./avro-columns.ts";
 import {
   checkJson,
   type Fields,
@@ -27,6 +28,8 @@ type Lookups = Map<string, ParsedSchema | Promise<ParsedSchema>>;
 export class Decoder {
   readonly #context: Context;
   #fields: Fields | undefined;
+  /** Of the value that was last decoded by its schema. */
+  #schemaTypes: Types | undefined;
   #header: { readonly bytes: Buffer; readonly types: Types } | undefined;
 
   constructor(context: Context) {
@@ -48,7 +51,7 @@ export class Decoder {
         key: typeof key === "string" ? key : undefined,
         value: null,
         fields: undefined,
-        types: this.#typesOf(raw),
+        types: (isFramed ? this.#schemaTypes : undefined) ?? this.#typesOf(raw),
         refusal: undefined,
       };
       entries.push(entry);
@@ -79,7 +82,11 @@ export class Decoder {
       const { key, payload } = framedOf(field, bytes, raw.headers);
       const id = `${field} ${key}`;
       if (!lookups.has(id)) lookups.set(id, schemas.get(key, `${raw.topic}-${field}`));
-      return (await lookups.get(id)!).decodeJson(payload);
+      const schema = await lookups.get(id)!;
+      const json = schema.decodeJson(payload);
+      const columns = avroColumnsOf(schema);
+      this.#schemaTypes = columns?.types;
+      return json === "null" ? json : (columns?.respell(json) ?? json);
     } catch (thrown) {
       const isOfRecord = thrown instanceof SchemaError || thrown instanceof OttlaError;
       if (!isOfRecord || isRegistryFault(thrown) || isMissingPackage(thrown)) throw thrown;

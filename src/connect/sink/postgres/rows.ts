@@ -1,8 +1,8 @@
 /** Writes records as rows, with one statement for all that have the same form. */
 import { type Client, escapeIdentifier } from "pg";
-import { headerText } from "../../../client/index.ts";
+import { headerBytes, headerText } from "../../../client/index.ts";
 import { describeFinding, stopAtProblems, stopped } from "../../connector.ts";
-import { JSON_NULLS_HEADER } from "../../core/row-headers.ts";
+import { JSON_NULLS_HEADER, TYPES_HEADER } from "../../core/row-headers.ts";
 import { encoderOf } from "../core/column-types.ts";
 import { type Fields, fieldsOf, parsedOrNull, Refusal } from "../core/json-values.ts";
 import type { Entry } from "../target.ts";
@@ -50,7 +50,7 @@ export async function writeRows(
   key ??= keyFieldsOf(first!, [KEY_COLUMN]).names;
   if (mode === "upsert" && key.length === 0) throw new Refusal("the record has no usable key");
   stopAtProblems(loopProblem(found));
-  const copied = key.length > 0 ? entries.find(({ types }) => types !== undefined) : undefined;
+  const copied = key.length > 0 ? entries.find(({ raw }) => headerBytes(raw, TYPES_HEADER)) : undefined;
   const order = copied && orderFinding(found, key, copied.fields?.names);
   if (order !== undefined) throw stopped(describeFinding(order));
   const rows = entries.map((entry) => rowOf(entry, key));

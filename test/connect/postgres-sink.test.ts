@@ -119,14 +119,19 @@ describe("rows", () => {
     ];
     const schema = JSON.stringify({ type: "record", name: "T", fields });
     const serialize = avroSerializer(registry, { schema, autoRegisterSchemas: true });
-    const value = await serialize({ n: 2n ** 62n + 1n, s: "x", hash: Buffer.from([0, 255]), at: -1, day: 2, total: "1.50" }, { topic });
+    const value = await serialize(
+      { n: 2n ** 62n + 1n, s: "x", hash: Buffer.from([0, 255]), at: -1, day: 2, total: "1.50" },
+      { topic },
+    );
     await send([{ value }, { value: Buffer.from([0, 0, 0, 9, 9, 1]) }]);
     const waiting = start(["--registry-url", `http://127.0.0.1:${(await freePorts(1))[0]}`]);
     await waiting.until("it waits for the registry", () => waiting.stderr.includes("trying again"));
     await waiting.stop();
     await caughtUp(start(["--registry-url", url]));
     expect(await sql("SET TimeZone = UTC; SELECT t::text AS row FROM t")).toEqual([
-      { row: String.raw`(4611686018427387905,x,"\\x00ff","1969-12-31 23:59:59.999999+00",1970-01-03,1.50)` },
+      {
+        row: String.raw`(4611686018427387905,x,"\\x00ff","1969-12-31 23:59:59.999999+00",1970-01-03,1.50)`,
+      },
     ]);
     await expect.poll(() => deadLettersOf(world, name)).toEqual([[1, expect.any(String)]]);
   });

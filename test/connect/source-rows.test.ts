@@ -208,6 +208,20 @@ it("follows migrations that change rows without logging them, and skips no chang
   expect((await test.follow()).stderr).not.toContain("snapshot");
 });
 
+it("writes a row again whose type has changed, although its JSON has not", async () => {
+  const test = await sourceCase(
+    world,
+    "CREATE TABLE items (id int PRIMARY KEY, n text); INSERT INTO items VALUES (1, 'a')",
+    { tables: ["items"] },
+  );
+  const run = await test.follow();
+  await test.sql("ALTER TABLE items ALTER n TYPE jsonb USING to_jsonb(n)");
+  await test.untilLines(run, "items", 2);
+  expect(headerText((await test.records("items"))[1]!, "ottla.types")).toBe(
+    '{"id":"int4","n":"jsonb"}',
+  );
+});
+
 it("makes up for the changes that its publication left out for a while", async () => {
   const test = await sourceCase(world, `${ITEMS} INSERT INTO items VALUES (1, 1)`, {
     tables: ["items"],

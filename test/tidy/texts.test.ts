@@ -175,6 +175,9 @@ it("error codes and settings named in the docs exist", () => {
     "transactional.id",
     "isolation.level",
     "schema.registry.url",
+    "decimal.handling.mode",
+    "ottla.types",
+    "ottla.json.nulls",
   ]);
   const misnamed = settings.filter(
     ([, key]) =>

@@ -70,7 +70,10 @@ function columnOf(type: AvroType): { readonly type: string; readonly respell?: R
   const decimal = decimalOf(type);
   if (decimal !== undefined) return { type: `numeric(${decimal.precision},${decimal.scale})` };
   if (type.kind === "bytes" || type.kind === "fixed")
-    return { type: "bytea", respell: (json) => `"\\\\x${Buffer.from(plainText(json), "latin1").toString("hex")}"` };
+    return {
+      type: "bytea",
+      respell: (json) => `"\\\\x${Buffer.from(plainText(json), "latin1").toString("hex")}"`,
+    };
   const time = TIMES.get(`${type.kind} ${type.properties["logicalType"]}`);
   if (time === undefined) return { type: PLAIN[type.kind] ?? "jsonb" };
   const [name, unitUs, part] = time;

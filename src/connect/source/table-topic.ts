@@ -22,6 +22,9 @@ export interface Origin {
 /** Called between records where a commit may come. */
 export type Pause = () => Promise<void>;
 
+/** What is kept of a row. */
+type Form = (row: string, headers: readonly { readonly value: Buffer | string | null }[]) => string;
+
 export interface TableTopicOptions {
   readonly context: Context;
   readonly writer: Writer;
@@ -93,7 +96,9 @@ export class TableTopic implements Disposable {
     origin: Origin,
     pause: Pause,
   ): Promise<void> {
-    const digest = (row: string): string => hash("sha256", row, "base64");
+    // A new type can leave the JSON as it is, and a sink must still get the row.
+    const digest: Form = (row, headers) =>
+      hash("sha256", `${row}${headers.map(({ value }) => value)}`, "base64");
     using stored = await this.#read(digest);
     const isEmpty = stored.pages().next().done;
     for await (const tuples of rows?.batches ?? []) {
@@ -101,10 +106,11 @@ export class TableTopic implements Disposable {
       for (const tuple of tuples) {
         const key = shape.key(tuple);
         const row = shape.row(tuple)!;
+        const headers = shape.headers(tuple);
         const earlier = isEmpty ? undefined : stored.get(key);
         if (earlier !== undefined) stored.set(key, undefined);
-        if (earlier === undefined || earlier !== digest(row))
-          this.#put(key, this.#value("r", origin, row), row, shape.headers(tuple), origin);
+        if (earlier === undefined || earlier !== digest(row, headers))
+          this.#put(key, this.#value("r", origin, row), row, headers, origin);
       }
       await pause();
     }
@@ -118,15 +124,15 @@ export class TableTopic implements Disposable {
     this.#kept?.[Symbol.dispose]();
   }
 
-  async #read(form: (row: string) => string): Promise<TopicRows> {
+  async #read(form: Form): Promise<TopicRows> {
     using stack = new DisposableStack();
     const rows = stack.use(new TopicRows());
     const isRow = this.#options.format === "row";
     await readTopic(this.#options.context, this.topic, (records) => {
-      for (const { key, value } of records) {
+      for (const { headers, key, value } of records) {
         const text = value?.toString();
         const row = isRow || text === undefined ? text : (memberOf(partsOf(text), "after") ?? "");
-        rows.set(`${key}`, row === undefined ? row : form(row));
+        rows.set(`${key}`, row === undefined ? row : form(row, headers));
       }
     });
     stack.move();

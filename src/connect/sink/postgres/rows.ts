@@ -50,7 +50,8 @@ export async function writeRows(
   key ??= keyFieldsOf(first!, [KEY_COLUMN]).names;
   if (mode === "upsert" && key.length === 0) throw new Refusal("the record has no usable key");
   stopAtProblems(loopProblem(found));
-  const copied = key.length > 0 ? entries.find(({ raw }) => headerBytes(raw, TYPES_HEADER)) : undefined;
+  const copied =
+    key.length > 0 ? entries.find(({ raw }) => headerBytes(raw, TYPES_HEADER)) : undefined;
   const order = copied && orderFinding(found, key, copied.fields?.names);
   if (order !== undefined) throw stopped(describeFinding(order));
   const rows = entries.map((entry) => rowOf(entry, key));

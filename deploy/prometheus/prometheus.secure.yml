@@ -34,3 +34,9 @@ scrape_configs:
       - targets: ["monitor:9592"]
         labels:
           cluster: ottla
+  - job_name: ottla-connect
+    static_configs:
+      # List each `ottla connect` here, such as "connect:9692".
+      - targets: []
+        labels:
+          cluster: ottla

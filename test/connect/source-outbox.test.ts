@@ -66,7 +66,8 @@ it("leaves a row that cannot be sent in the table, with the reason, and sends th
 it("demands a zone for deliver_at", async () => {
   const test = await sourceCase(world, OUTBOX.replace("timestamptz", "timestamp(3)"), outbox);
   await test.sql((await test.refusal()).match(/ALTER TABLE.*;/)![0]);
-  expect((await test.command(test.file, "--check")).code).toBe(0);
+  const { stdout } = await test.command(test.file, "--check", "--output", "json");
+  expect(JSON.parse(stdout)).toEqual([{ name: test.name, ready: true, findings: [] }]);
 });
 
 it("sends each row once after a kill before the deletion, and after a lost slot", async () => {

@@ -13,7 +13,7 @@ export function registerConnect(program: Command): void {
     .description("copy from PostgreSQL, and to PostgreSQL or files, exactly once")
     .addHelpText("after", EXAMPLES);
 
-  withRegistry(withCluster(connect.command("run", { isDefault: true })))
+  withRegistry(withOutput(withCluster(connect.command("run", { isDefault: true }))))
     .description("run the connectors of a file; the default command")
     .argument("<file>", "a YAML file that describes the connectors")
     .option("--check", "try the file, the rights and the database, and change nothing", false)
@@ -26,6 +26,8 @@ export function registerConnect(program: Command): void {
     )
     .addHelpText("after", EXAMPLES)
     .action(async (file: string, options: RunOptions, command: Command) => {
+      if (!options.check && options.output === "json")
+        command.error("error: JSON output needs --check");
       const { checkFile, runFile } = await import("./run.ts");
       await (options.check ? checkFile : runFile)(file, options, command);
     });
@@ -38,7 +40,7 @@ export function registerConnect(program: Command): void {
       await (await import("./status.ts")).showStatus(name, options);
     });
 
-  withCluster(connect.command("drop"))
+  withOutput(withCluster(connect.command("drop")))
     .description("drop a source's replication slot and publication, and forget its position")
     .argument("<file>", "the file that describes the source")
     .argument("<name>", "the source's name")

@@ -5,7 +5,13 @@ import type { Command } from "commander";
 import { ConnectorExporter } from "../../adapters/metrics/connector-exporter.ts";
 import type { Admin } from "../../client/index.ts";
 import type { SchemaRegistry } from "../../client/schema/index.ts";
-import { type Connector, type Context, describeFinding, problem } from "../../connect/connector.ts";
+import {
+  type Connector,
+  type Context,
+  describeFinding,
+  type Finding,
+  problem,
+} from "../../connect/connector.ts";
 import { readConnectors } from "../../connect/file.ts";
 import { logProgress } from "../../connect/progress-log.ts";
 import { StatusReporter } from "../../connect/reporter.ts";
@@ -15,12 +21,12 @@ import { CONNECT_METRICS_PORT } from "../../core/model/connector-metrics.ts";
 import { connectorId } from "../../core/model/connectors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { EXIT, exitCodeOf } from "../../main/exit-codes.ts";
-import { type ClusterOptions, withAdmin } from "../common.ts";
+import { type ClusterOptions, type OutputOptions, withAdmin } from "../common.ts";
 import { serveMetrics } from "../metrics-server.ts";
-import { note, report, UsageError, writeLine } from "../output.ts";
+import { note, report, UsageError, writeJson, writeLine } from "../output.ts";
 import { registryOf } from "../schema/connection.ts";
 
-export interface RunOptions extends ClusterOptions {
+export interface RunOptions extends ClusterOptions, OutputOptions {
   readonly check: boolean;
   readonly only: readonly string[];
   readonly metricsHost: string;
@@ -84,6 +90,7 @@ export async function checkFile(
   command: Command,
 ): Promise<void> {
   const connectors = readConnectors(file, options.only);
+  const results: { name: string; ready: boolean; findings: Finding[] }[] = [];
   await withAdmin(options, async (admin) => {
     for (const connector of connectors) {
       const context = contextOf(connector, { admin, command, options });
@@ -94,12 +101,16 @@ export async function checkFile(
           return [problem(message)];
         },
       );
-      for (const each of findings)
-        await writeLine(`${connector.name}: ${each.kind}: ${describeFinding(each)}`);
-      if (findings.some(({ kind }) => kind === "problem")) process.exitCode = EXIT.REFUSED;
-      else await writeLine(`${connector.name}: ready`);
+      const ready = findings.every(({ kind }) => kind === "advice");
+      results.push({ name: connector.name, ready, findings });
     }
   });
+  if (results.some(({ ready }) => !ready)) process.exitCode = EXIT.REFUSED;
+  if (options.output === "json") return await writeJson(results);
+  for (const { findings, name, ready } of results) {
+    for (const each of findings) await writeLine(`${name}: ${each.kind}: ${describeFinding(each)}`);
+    if (ready) await writeLine(`${name}: ready`);
+  }
 }
 
 export async function dropSource(
@@ -113,7 +124,8 @@ export async function dropSource(
   await withAdmin(options, async (admin) => {
     const context = contextOf(source, { admin, command, options });
     try {
-      await report(await inAttempt(context, (attempt) => source.drop(attempt)));
+      const result = await inAttempt(context, (attempt) => source.drop(attempt));
+      await (options.output === "json" ? writeJson(result) : report(result));
     } catch (thrown) {
       const cause = causeOf(thrown);
       throw cause instanceof OttlaError

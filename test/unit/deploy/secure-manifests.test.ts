@@ -101,6 +101,7 @@ describe("the secure manifests", () => {
     expect(secure.scrape_configs).toMatchObject([
       { scheme: "https", basic_auth: { username: "prometheus" } },
       { job_name: "ottla-monitor" },
+      { job_name: "ottla-connect" },
     ]);
   });
 });

@@ -54,6 +54,13 @@ const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
     "grpc-records",
     "migrating-from-kafka",
   ],
+  "needs PostgreSQL, as in test/connect": [
+    "connect",
+    "connect-operations",
+    "connect-postgres",
+    "connect-sinks",
+  ],
+  "needs rsyslog and collectd, as in tools/compat": ["logs-and-metrics"],
   "needs rolling restarts, as in tls.test.ts": ["security/migration"],
   "needs a running application, as in streams-operations.test.ts": ["streams-operations"],
   "is followed by erasure.test.ts": ["erasure"],

@@ -166,6 +166,8 @@ it("lets no edit of the file skip changes or delete the keys of another table", 
     { tables: ["items", "more"] },
   );
   await (await test.follow()).stop();
+  test.describe({ tables: ["itmes", "more"] });
+  expect(await test.refusal()).toMatch(/^(?!.*DROP TABLE).*"itmes" does not exist/s);
   test.describe({ tables: ["more"] });
   expect(await test.refusal()).toContain(
     `ALTER PUBLICATION ${test.slot} DROP TABLE ONLY "public"."items";`,
@@ -206,6 +208,21 @@ it("stops when its topic gets more partitions", async () => {
   );
   await expect.poll(() => run.child.exitCode).toBe(3);
   expect(run.stderr).toContain("has 2 partitions, but its keys were placed in 1");
+});
+
+it("keeps the spellings of one number in one partition", async () => {
+  const schema = "CREATE TABLE items (id numeric PRIMARY KEY); INSERT INTO items VALUES (1.0)";
+  const test = await sourceCase(world, schema, { tables: [{ table: "items", partitions: 3 }] });
+  expect(await test.refusal()).toContain("so its topic must have one partition");
+  test.describe(items);
+  const run = await test.follow();
+  await test.sql("UPDATE items SET id = 1.00");
+  await test.untilLines(run, "items", 3);
+  expect(await test.lines("items")).toEqual([
+    '{"id":"1.0"} {"id":"1.0"}',
+    '{"id":"1.0"} null',
+    '{"id":"1.00"} {"id":"1.00"}',
+  ]);
 });
 
 it("keeps one spelling of its keys in a topic, also while it runs and after a drop", async () => {

@@ -147,6 +147,33 @@ it.each(["DEFAULT", "FULL"])(
   },
 );
 
+it("takes an omitted value from a renamed column, and never from a retyped or replaced one", async () => {
+  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text); INSERT INTO docs VALUES (1, 0, '"' || ${LARGE} || '"')`;
+  const test = await sourceCase(world, schema, { tables: ["docs"] });
+  const run = await test.follow();
+  const [{ body }] = await test.sql("SELECT body FROM docs");
+  const migrations = [
+    "RENAME body TO doc",
+    "ALTER doc TYPE jsonb USING doc::jsonb",
+    `DROP doc, ADD doc jsonb DEFAULT to_jsonb(random() || '${body}'::text)`,
+  ];
+  for (const [at, migration] of migrations.entries()) {
+    await test.sql(
+      `ALTER TABLE docs ${migration}; UPDATE docs SET n = ${2 * at + 1}; UPDATE docs SET n = ${2 * at + 2}`,
+    );
+    await run.until("a snapshot", () => run.stderr.split("has read 1 rows").length > at + 2);
+    await test.untilEqual(run, "docs");
+  }
+  const [{ doc }] = await test.sql("SELECT doc FROM docs");
+  expect((await test.records("docs")).map(({ value }) => JSON.parse(`${value}`))).toEqual([
+    { id: 1, n: 0, body },
+    { id: 1, n: 1, doc: body },
+    { id: 1, n: 2, doc: body },
+    { id: 1, n: 4, doc: JSON.parse(body) },
+    { id: 1, n: 6, doc },
+  ]);
+});
+
 it("writes a row above a megabyte, and stops at one above the limit until its column is left out", async () => {
   const schema =
     "CREATE TABLE docs (id int PRIMARY KEY, body text); INSERT INTO docs VALUES (1, repeat('x', 3000000))";

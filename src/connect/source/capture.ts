@@ -12,6 +12,7 @@ import { judgeFacts } from "./core/facts.ts";
 import { OTHER_HISTORY, whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import { Replication } from "./replication.ts";
+import { hasManySpellings } from "./row-shape.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import {
@@ -32,6 +33,12 @@ const QUERY_TIMEOUT_MS = 60_000;
 const SNAPSHOT_COMMIT_BYTES = 4 * 2 ** 20;
 /** From this version on, a standby can keep a copy of the slot. */
 const FAILOVER_VERSION = 17;
+const TOPIC_CONFIGS = {
+  "cleanup.policy": "compact",
+  "max.message.bytes": BATCH_BYTES_MAX,
+  // A sink can be away for this long.
+  "delete.retention.ms": 31 * 86_400_000,
+};
 
 export interface CaptureOptions {
   readonly settings: SourceSettings;
@@ -113,12 +120,14 @@ export class Capture {
     this.#isOutdated = false;
     const found = await survey(settings, client, context);
     stopAtProblems([...(await stateFindings(settings, found, state, context)), ...found.findings]);
-    const configs = { "cleanup.policy": "compact", "max.message.bytes": BATCH_BYTES_MAX };
-    const missing = settings.tables.flatMap(({ partitions, topic: name }) =>
-      name === undefined || found.topics.some((each) => each.name === name)
-        ? []
-        : { name, partitions: partitions ?? state.get(`topic ${name}`)?.partitionsCount, configs },
-    );
+    const missing = settings.tables.flatMap((wanted) => {
+      const { topic: name } = wanted;
+      if (name === undefined || found.topics.some((each) => each.name === name)) return [];
+      const partitions = hasManySpellings(found.tables.get(quoteTable(wanted))!.keyForm)
+        ? 1
+        : (wanted.partitions ?? state.get(`topic ${name}`)?.partitionsCount);
+      return { name, partitions, configs: TOPIC_CONFIGS };
+    });
     if (missing.length > 0) await ensureTopics(context, missing);
     if (found.sql !== undefined) await client.query(found.sql);
     if (missing.length > 0 || found.sql !== undefined) return await this.#prepare(client);

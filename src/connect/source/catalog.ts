@@ -1,4 +1,5 @@
 /** Reads what the source needs to know of a database. A replication connection takes no parameters, so values are escaped. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, escapeLiteral } from "pg";
 import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
@@ -94,6 +95,20 @@ export async function readTables(
     byName.set(quoteTable(found), { ...found, keyForm: keyFormOf(typed, found.key) });
   }
   return byName;
+}
+
+/** The stream has a commit a moment before other sessions see it, or until a synchronous standby has it. */
+export async function untilVisible(client: Client, xid: number): Promise<void> {
+  const isHeld = `SELECT FROM pg_locks WHERE transactionid = '${xid}'`;
+  while ((await client.query(isHeld)).rowCount !== 0) await sleep(10);
+}
+
+/** Each column's number, which a rename keeps. */
+export async function readColumnNumbers(client: Client, oid: number): Promise<Map<string, number>> {
+  const { rows } = await client.query(
+    `SELECT attname, attnum FROM pg_attribute WHERE attrelid = ${oid}`,
+  );
+  return new Map(rows.map(({ attname, attnum }) => [attname, attnum]));
 }
 
 export interface Publication {

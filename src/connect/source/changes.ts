@@ -74,7 +74,7 @@ export class Changes {
           this.#begin(message);
           break;
         case "relation":
-          await tables.describe(message.oid, message.columns);
+          await tables.describe(message.oid, message.columns, this.#open!.begin.xid);
           break;
         case "commit":
           // All that arrived during the last commit shares the next one.

@@ -189,7 +189,9 @@ export function planPublication(
         `ALTER PUBLICATION ${name} SET ${options};`,
       ),
     );
-  for (const listed of publication?.tables ?? []) {
+  // A table that seems to have left the file may only be misspelled there.
+  const isListSound = wanted.every((each) => found.has(quoteTable(each)));
+  for (const listed of isListSound ? (publication?.tables ?? []) : []) {
     const remove = `ALTER PUBLICATION ${name} DROP TABLE ONLY ${quoteTable(listed)};`;
     if (!tables.some(({ oid }) => oid === listed.oid))
       findings.push(

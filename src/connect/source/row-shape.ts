@@ -8,6 +8,8 @@ export interface TypedColumn {
   readonly name: string;
   readonly type: string;
   readonly typeModifier: number;
+  /** The names under which a row in the topic may have this column's value. Default: none. */
+  readonly earlierNames?: readonly string[];
 }
 
 /**
@@ -25,6 +27,11 @@ export function keyFormOf(columns: readonly TypedColumn[], key: readonly string[
       .replace(/\(\d\)/, "")}`;
   });
   return parts.join(", ");
+}
+
+/** Whether one row's key can be written in two ways, as 1.0 and 1.00 can. */
+export function hasManySpellings(keyForm: string): boolean {
+  return / (?:numeric|float[48]|interval|jsonb)(?:\[\])?(?:, |$)/.test(keyForm);
 }
 
 type Headers = readonly { readonly key: string; readonly value: Buffer | string }[];
@@ -98,7 +105,7 @@ function print(fields: readonly Field[], tuple: Tuple, earlier?: string): string
     let value: string | undefined;
     if (text === UNCHANGED) {
       earlierParts ??= partsOf(earlier ?? "{}");
-      value = memberOf(earlierParts, field.name);
+      for (const name of field.earlierNames ?? []) value ??= memberOf(earlierParts, name);
       if (value === undefined) return undefined;
     } else value = text === null ? "null" : field.toJson(text);
     json += field.label + value;

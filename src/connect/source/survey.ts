@@ -11,7 +11,7 @@ import {
   readServer,
   readTables,
 } from "./catalog.ts";
-import type { Facts, TableState } from "./core/facts.ts";
+import { columnFact, type Facts, type TableState } from "./core/facts.ts";
 import { whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import {
@@ -21,6 +21,7 @@ import {
   serverFindings,
   tableFindings,
 } from "./requirements.ts";
+import { hasManySpellings } from "./row-shape.ts";
 import type { SourceState, TableKey } from "./state.ts";
 import type { Format } from "./values.ts";
 
@@ -61,8 +62,22 @@ export async function survey(
     return { server, publication: undefined, tables: new Map(), topics, findings, sql: undefined };
   const tables = await readTables(client, settings.tables);
   const publication = await readPublication(client, settings.slot);
-  for (const wanted of settings.tables)
-    findings.push(...tableFindings(wanted, tables.get(quoteTable(wanted)), server));
+  for (const wanted of settings.tables) {
+    const table = tables.get(quoteTable(wanted));
+    findings.push(...tableFindings(wanted, table, server));
+    const topic = topics.find(({ name }) => name === wanted.topic);
+    // In another partition, the tombstone of the old spelling could delete the row from a sink.
+    if (
+      table &&
+      hasManySpellings(table.keyForm) &&
+      (topic?.partitions.length ?? wanted.partitions ?? 1) > 1
+    )
+      findings.push(
+        problem(
+          `the key (${table.keyForm}) of ${quoteTable(wanted)} has several spellings, such as 1.0 and 1.00, so its topic must have one partition`,
+        ),
+      );
+  }
   const plan = planPublication(settings.slot, publication, settings.tables, tables, server);
   return {
     server,
@@ -148,13 +163,9 @@ export function factsOf(
   add(`topic ${topic?.id} ${topic?.rewindEpoch ?? 0} ${lossEpoch} ${format}`);
   add(`partitions ${topic?.partitions.length}`);
   add(`key ${table.keyForm}`);
-  for (const { hasMissing, labels, name, number, typeOid } of copiedColumns(
-    wanted,
-    table,
-    server.version,
-  )) {
-    add(`column ${number} ${typeOid} ${name}`, !hasMissing && wanted.columns === undefined);
-    for (const label of labels) add(`label ${label}`, true);
+  for (const column of copiedColumns(wanted, table, server.version)) {
+    add(columnFact(column), !column.hasMissing && wanted.columns === undefined);
+    for (const label of column.labels) add(`label ${label}`, true);
   }
   if (wanted.columns !== undefined) add("some columns");
   for (const { file, isEmptyPartition, oid } of table.parts)

@@ -2,7 +2,8 @@
 import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, TypeNames } from "./catalog.ts";
+import { type CatalogServer, readColumnNumbers, TypeNames, untilVisible } from "./catalog.ts";
+import { earlierNamesOf } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -28,13 +29,19 @@ export interface TablesOptions {
 /** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
 type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
 
+/** A column of the stream, with its number if today's table has its name. */
+type Described = TypedColumn & Column & { readonly number: number | undefined };
+
+/** No table has this fact, so it causes a snapshot. The others stay, because they describe the topic's rows. */
+const INCOMPLETE = "incomplete";
+
 export class Tables implements Disposable {
   readonly writer: Writer;
   readonly #options: TablesOptions;
   readonly #types: TypeNames;
   readonly #topics = new Map<WantedTable, TableTopic>();
   readonly #outbox: Outbox | undefined;
-  readonly #columns = new Map<number, readonly TypedColumn[]>();
+  readonly #columns = new Map<number, readonly Described[]>();
   readonly #routes = new Map<number, Route>();
 
   constructor(options: TablesOptions) {
@@ -85,8 +92,15 @@ export class Tables implements Disposable {
     await (this.#outbox?.hasRows ? this.#outbox : this.writer).commit();
   }
 
-  async describe(oid: number, columns: readonly Column[]): Promise<void> {
-    this.#columns.set(oid, await this.#types.of(columns));
+  /** The transaction `xid` may have changed the columns. */
+  async describe(oid: number, columns: readonly Column[], xid: number): Promise<void> {
+    await untilVisible(this.#options.client, xid);
+    const typed = await this.#types.of(columns);
+    const numbers = await readColumnNumbers(this.#options.client, oid);
+    this.#columns.set(
+      oid,
+      columns.map((column, at) => ({ ...column, ...typed[at]!, number: numbers.get(column.name) })),
+    );
     this.#routes.delete(oid);
   }
 
@@ -124,7 +138,8 @@ export class Tables implements Disposable {
     if (table === undefined || table.oid !== surveyed.oid || table.keyForm !== claim.keyForm)
       return;
     const { key, oid } = table;
-    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [] };
+    const facts = [...new Set(claim.facts).add(INCOMPLETE)];
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts };
     const columns = copiedColumns(wanted, table, survey.server.version);
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
@@ -178,7 +193,11 @@ export class Tables implements Disposable {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const shape = new RowShape(this.#columns.get(oid)!, {
+      const columns = this.#columns.get(oid)!.map((column) => ({
+        ...column,
+        earlierNames: earlierNamesOf(stored.facts, column, column.number),
+      }));
+      const shape = new RowShape(columns, {
         key: stored.key,
         only: wanted.columns,
         format: settings.format,
@@ -201,12 +220,12 @@ export class Tables implements Disposable {
         `an update of ${name} omits a large value, so the connector has to read ${topic.topic} first. REPLICA IDENTITY FULL avoids that`,
       );
     }
-    // The row is not in the topic yet, or its column has been renamed.
+    // The row is not in the topic yet, or a migration has rewritten the value.
     const stored = state.get(keyOf(wanted))!;
-    if (stored.facts.length === 0) return;
+    if (stored.facts.length === 0 || stored.facts.includes(INCOMPLETE)) return;
     context.log(
       `an update of ${name} omits a large value that its topic lacks too; the next snapshot writes that row`,
     );
-    state.set(keyOf(wanted), { ...stored, facts: [] });
+    state.set(keyOf(wanted), { ...stored, facts: [...stored.facts, INCOMPLETE] });
   }
 }

@@ -17,8 +17,37 @@ export interface TableState {
   readonly partitionsCount: number;
   /** The key's columns. Empty while the table's changes are left to its first snapshot. */
   readonly key: readonly string[];
-  /** Empty until a snapshot has ended. */
+  /** They differ from the table's until a snapshot has ended. */
   readonly facts: readonly string[];
+}
+
+export interface ColumnFact {
+  readonly number: number;
+  readonly typeOid: number;
+  readonly name: string;
+}
+
+export function columnFact({ name, number, typeOid }: ColumnFact): string {
+  return `column ${number} ${typeOid} ${name}`;
+}
+
+/**
+ * The names under which the topic's rows have the value of a column in the stream. There are none if its type has
+ * changed, or its name was another column's. `number` is from today's catalog, which may be ahead of the stream.
+ */
+export function earlierNamesOf(
+  facts: readonly string[],
+  { name, typeOid }: Omit<ColumnFact, "number">,
+  number: number | undefined,
+): string[] {
+  const stored = facts.flatMap((fact): ColumnFact[] => {
+    const parts = /^column (\d+) (\d+) (.*)/s.exec(fact);
+    return parts ? [{ number: +parts[1]!, typeOid: +parts[2]!, name: parts[3]! }] : [];
+  });
+  const namesake = stored.find((each) => each.name === name);
+  const same = number === undefined ? namesake : stored.find((each) => each.number === number);
+  if ((namesake ?? same) !== same || (same?.typeOid ?? typeOid) !== typeOid) return [];
+  return [name, same?.name ?? name];
 }
 
 export function judgeFacts(

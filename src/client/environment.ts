@@ -28,6 +28,8 @@ export interface ClientEnvironment {
   readonly slicer?: BatchSlicer | undefined;
   /** Only for the producers that run inside a broker, whose batches mix unrelated requests. */
   readonly isGateway?: boolean | undefined;
+  /** Only for a sink's consumer. It is called before the messages of a batch from which compaction has removed records. */
+  readonly onCompacted?: ((topic: string, partition: number, end: number) => void) | undefined;
 }
 
 /** Returns the real environment, with the given parts replaced. */
@@ -48,5 +50,6 @@ export function clientEnvironment(
     disk: overrides.disk,
     slicer: overrides.slicer,
     isGateway: overrides.isGateway,
+    onCompacted: overrides.onCompacted,
   };
 }

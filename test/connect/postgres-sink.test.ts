@@ -64,7 +64,16 @@ describe("rows", () => {
     ]);
     const origin = `${(await world.admin.describeTopics([topic]))[0]!.id}.0`;
     expect(await sql("SELECT * FROM ottla_positions")).toEqual([
-      { connector: name, topic, partition: 0, version: 1, target: "t", origin, next_offset: "2" },
+      {
+        connector: name,
+        topic,
+        partition: 0,
+        version: 1,
+        target: "t",
+        origin,
+        next_offset: "2",
+        current_at: expect.any(Date),
+      },
     ]);
     await expect
       .poll(() => world.admin.listGroupOffsets(`connect.${name}`))

@@ -11,7 +11,9 @@ import {
   type Batch,
   compressionOf,
   hasValidCrc,
+  isCompacted,
   isControl,
+  lastOffset,
   recordsSection,
 } from "../../core/record/batch.ts";
 import { abortable } from "../abort.ts";
@@ -359,11 +361,14 @@ export class MessageReader<Key, Value> {
     cursor: Cursor<Key, Value>,
     ready: ReadyBatch,
   ): Span<Key, Value>[] | Promise<Span<Key, Value>[]> {
-    if (isControl(ready.batch.header)) return [emptySpan(ready)];
+    const { onCompacted, slicer } = this.#options.cluster.environment;
+    const { header } = ready.batch;
+    if (isCompacted(header))
+      onCompacted?.(ready.state.topic, ready.state.partition, lastOffset(header) + 1);
+    if (isControl(header)) return [emptySpan(ready)];
     const failed = (thrown: unknown): Span<Key, Value>[] => [
       emptySpan(ready, withPosition(ready, toOttlaError(thrown))),
     ];
-    const { slicer } = this.#options.cluster.environment;
     if (slicer !== undefined) return this.#decodeSlice(cursor, ready, slicer).catch(failed);
     try {
       const prepared = this.#prepared.get(ready) ?? this.#prepare(ready.batch);

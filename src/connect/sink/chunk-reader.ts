@@ -12,11 +12,14 @@ const TICK_MS = 100;
 const IDLE_MS = 1_000;
 
 export class ChunkReader implements AsyncDisposable {
+  /** The end of the last batch that was read with records missing. */
+  readonly compactedEnds: Map<Lane, number> = new Map();
   readonly #context: Context;
   readonly #target: Target;
   readonly #consumer: Consumer;
   /** The offset after what has been put into a chunk. */
   readonly #ends: Map<Lane, number>;
+  readonly #lanes: ReadonlyMap<string, Lane>;
   readonly #change = new ChangeSignal();
   readonly #timer = setInterval(() => this.#tick(), TICK_MS);
   #chunk = new Map<Lane, { entries: Entry[]; end: number }>();
@@ -32,8 +35,16 @@ export class ChunkReader implements AsyncDisposable {
     this.#context = context;
     this.#target = target;
     this.#ends = new Map(lanes.map((lane) => [lane, lane.offset]));
-    const options = { autoOffsetReset: "none", prefetchBytes: 8 * 2 ** 20 } as const;
-    this.#consumer = new Consumer({ ...context.client, ...options });
+    this.#lanes = new Map(lanes.map((lane) => [`${lane.topic} ${lane.partition}`, lane]));
+    this.#consumer = new Consumer({
+      ...context.client,
+      autoOffsetReset: "none",
+      prefetchBytes: 8 * 2 ** 20,
+      environment: {
+        onCompacted: (topic, partition, end) =>
+          this.compactedEnds.set(this.#lanes.get(`${topic} ${partition}`)!, end),
+      },
+    });
     this.#read(lanes).catch((thrown: unknown) => {
       this.#failure = { thrown };
       this.#change.notify();
@@ -65,7 +76,6 @@ export class ChunkReader implements AsyncDisposable {
   }
 
   async #read(lanes: readonly Lane[]): Promise<void> {
-    const byName = new Map(lanes.map((lane) => [`${lane.topic} ${lane.partition}`, lane]));
     const decoder = new Decoder(this.#context);
     await this.#consumer.assign(
       lanes.map(({ offset, partition, topic }) => ({ topic, partition, offset })),
@@ -73,7 +83,7 @@ export class ChunkReader implements AsyncDisposable {
     for await (const { messages, partition, topic } of this.#consumer.batches()) {
       this.#isDecoding = true;
       const entries = await decoder.decode(messages);
-      const lane = byName.get(`${topic} ${partition}`)!;
+      const lane = this.#lanes.get(`${topic} ${partition}`)!;
       if (messages[0]!.offset < this.#ends.get(lane)!)
         throw new Error(`${topic}-${partition} has lost records that were read`);
       this.#advance(lane, messages.at(-1)!.offset + 1).push(...entries);

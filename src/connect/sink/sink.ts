@@ -10,6 +10,7 @@ import { inAttempt } from "../runner.ts";
 import { checkRights, type Right } from "../topics.ts";
 import { ChunkReader } from "./chunk-reader.ts";
 import { DeadLetters } from "./dead-letters.ts";
+import { Deletions } from "./deletions.ts";
 import type { SinkSettings } from "./format.ts";
 import type { Lane, Target } from "./target.ts";
 
@@ -25,12 +26,13 @@ export type OpenTarget = (context: Context, topics: readonly string[]) => Promis
 export async function checkSink(
   context: Context,
   { name, topics }: SinkSettings,
-  more: readonly Right[] = [],
 ): Promise<Finding[]> {
   const rights = await checkRights(context, name, [
     ["write", "topic", connectorTopic(name, "dead-letters")],
-    ...topics.map((topic): Right => ["read", "topic", topic]),
-    ...more,
+    ...topics.flatMap((topic): Right[] => [
+      ["read", "topic", topic],
+      ["describe-configs", "topic", topic],
+    ]),
   ]);
   if (rights.length > 0) return rights;
   return (await missingTopics(context, topics)).map((text) => advice(text));
@@ -113,13 +115,15 @@ async function copy(context: Context, work: Work): Promise<never> {
   await using _commits = commitToGroup(work.member, lanes);
   await using letters = new DeadLetters(context, work.settings);
   await using reader = new ChunkReader(context, target, lanes);
+  const deletions = new Deletions(context, target, lanes);
   for (;;) {
     const chunk = await reader.next();
     // Checked after the reading, so that the chunk has no record of another origin.
     for (const [topic, origin] of await readOrigins())
       if (origin !== origins.get(topic)) throw new Error(`the topic ${topic} was replaced`);
+    await deletions.check(reader.compactedEnds);
     let refusedCount = 0;
-    await target.write(chunk, async () => {
+    await target.write(await deletions.renew(chunk), async () => {
       refusedCount = await letters.send(chunk);
     });
     for (const { entries } of chunk.values()) progress.recordsCount += entries.length;
@@ -153,12 +157,13 @@ async function loadLanes(
       partition,
       offset,
       origin: origins.get(topic)!,
+      currentMs: Date.now(),
     }),
   );
   const positions = await target.load(starts);
   const ends = await list("end");
   return starts.map((start, index) => {
-    const { offset, origin } = positions[index]!;
+    const { currentMs, offset, origin } = positions[index]!;
     const at = `${start.topic}-${start.partition}`;
     if (origin !== start.origin || offset > ends[index]!.offset)
       throw stopped(
@@ -168,7 +173,8 @@ async function loadLanes(
       throw stopped(
         `offsets ${offset} to ${start.offset - 1} of ${at} were removed before they were stored. To go on without them, ${target.howToForget(start, "partition")}`,
       );
-    return Object.assign(start, { offset });
+    // Before its first record, a sink has no row that could stay.
+    return offset === 0 ? start : Object.assign(start, { offset, currentMs });
   });
 }
 

@@ -7,11 +7,14 @@ export interface Position {
   readonly origin: string;
   /** The first offset that is not stored yet. */
   readonly offset: number;
+  /** The partition's records from before this time are stored. In a first copy, it is the time of its start. */
+  readonly currentMs: number;
 }
 
 /** A partition of this copy. The target advances `offset` when it has stored the records before it. */
 export interface Lane extends TopicPartition, Position {
   offset: number;
+  currentMs: number;
 }
 
 /** A decoded record. */
@@ -28,7 +31,7 @@ export interface Entry {
   refusal: Error | undefined;
 }
 
-/** For each lane that has advanced, its next records and the offset after them and their markers. */
+/** For each lane whose position has changed, its next records and the offset after them and their markers. */
 export type Chunk = ReadonlyMap<Lane, { readonly entries: Entry[]; end: number }>;
 
 /** It lasts for one assignment, and ends with the signal of its context. */

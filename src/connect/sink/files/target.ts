@@ -45,6 +45,7 @@ export class FilesTarget implements Target {
         format,
         origin: lane.origin,
         offset: lane.offset,
+        currentMs: lane.currentMs,
       };
       const entry = (await journal.claim(randomUUID())) ?? start;
       await journal.append(entry);
@@ -79,16 +80,16 @@ export class FilesTarget implements Target {
         entries = entries.filter((entry) => !isEarlier(entry));
         progress.redo = undefined;
       }
-      if (end > lane.offset) await this.#writeRange(lane, end, entries);
+      await this.#writeRange(lane, end, entries);
     });
   }
 
   async #writeRange(lane: Lane, end: number, entries: readonly Entry[]): Promise<void> {
     const { format, signal, store } = this.#options;
     const { families, journal, redo } = this.#progress.get(lane)!;
-    const { offset, origin, partition, topic } = lane;
+    const { currentMs, offset, origin, partition, topic } = lane;
     const append = (range: { offset: number; planned?: number }) =>
-      journal.append({ format, origin, families: [...families], ...range });
+      journal.append({ format, origin, currentMs, families: [...families], ...range });
     if (entries.length > 0) await append({ offset, planned: end });
     const name = `${partition}-${String(offset).padStart(16, "0")}-${origin}.${format}`;
     for (const [day, ofDay] of Map.groupBy(entries, ({ raw }) =>

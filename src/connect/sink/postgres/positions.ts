@@ -13,7 +13,7 @@ export function positionsName(schema: string): string {
 
 /** `target` follows its table through a rename and a dump, and tells it from a later one of that name. */
 export function positionsCreation(schema: string): string {
-  return `CREATE TABLE ${positionsName(schema)} (connector text, topic text, partition int, version int NOT NULL, target regclass NOT NULL, origin text NOT NULL, next_offset bigint NOT NULL, PRIMARY KEY (connector, topic, partition))`;
+  return `CREATE TABLE ${positionsName(schema)} (connector text, topic text, partition int, version int NOT NULL, target regclass NOT NULL, origin text NOT NULL, next_offset bigint NOT NULL, current_at timestamptz NOT NULL, PRIMARY KEY (connector, topic, partition))`;
 }
 
 /** The positions of one topic. */
@@ -63,24 +63,26 @@ export class Positions {
   }
 
   /** It waits for a transaction of the last owner that is still committing. */
-  async load({ offset, origin, partition }: Lane): Promise<Position> {
+  async load({ currentMs, offset, origin, partition }: Lane): Promise<Position> {
     const { rows } = await this.#client.query(
-      `INSERT INTO ${this.#name} AS stored VALUES (${this.#values}, $1, ${VERSION}, ${this.#target}, $2, $3)
-       ON CONFLICT (connector, topic, partition) DO UPDATE SET origin = stored.origin RETURNING origin, next_offset`,
-      [partition, origin, offset],
+      `INSERT INTO ${this.#name} AS stored VALUES (${this.#values}, $1, ${VERSION}, ${this.#target}, $2, $3, $4)
+       ON CONFLICT (connector, topic, partition) DO UPDATE SET origin = stored.origin RETURNING origin, next_offset, current_at`,
+      [partition, origin, offset, new Date(currentMs)],
     );
-    return { origin: rows[0].origin, offset: Number(rows[0].next_offset) };
+    const [row] = rows;
+    return { origin: row.origin, offset: Number(row.next_offset), currentMs: +row.current_at };
   }
 
   /** Throws unless each lane is still where this copy left it. Without `ends`, it changes nothing. */
   async advance(lanes: readonly Lane[], ends?: readonly number[]): Promise<void> {
     const rows = lanes.map(
-      ({ offset, partition }, at) => `(${partition}, ${offset}, ${ends?.[at] ?? 0})`,
+      ({ currentMs, offset, partition }, at) =>
+        `(${partition}, ${offset}, ${ends?.[at] ?? 0}, ${currentMs / 1_000})`,
     );
-    const given = `(VALUES ${rows}) AS given (number, expected, next)`;
+    const given = `(VALUES ${rows}) AS given (number, expected, next, seconds)`;
     const where = `WHERE ${this.#ofTopic} AND (partition, next_offset, origin, target) = (number, expected, $1, ${this.#target})`;
     const start = ends
-      ? `UPDATE ${this.#name} SET next_offset = next FROM`
+      ? `UPDATE ${this.#name} SET next_offset = next, current_at = to_timestamp(seconds) FROM`
       : `SELECT FROM ${this.#name},`;
     const { rowCount } = await this.#client.query(`${start} ${given} ${where}`, [lanes[0]!.origin]);
     if (rowCount !== lanes.length)

@@ -57,12 +57,7 @@ export class PostgresSink implements Connector {
   }
 
   async check(context: Context): Promise<Finding[]> {
-    const implied = this.#wanted.filter(({ mode }) => mode === undefined);
-    const findings = await checkSink(
-      context,
-      this.#settings,
-      implied.map(({ topic }) => ["describe-configs", "topic", topic]),
-    );
+    const findings = await checkSink(context, this.#settings);
     const hasRights = findings.every(({ kind }) => kind === "advice");
     const wanted = hasRights ? await withModes(context, this.#wanted) : this.#wanted;
     return [...findings, ...(await this.#checkTables(context, wanted))];

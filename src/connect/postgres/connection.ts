@@ -89,13 +89,15 @@ export interface ConnectOptions {
   /** Closes the connection, and fails its queries. */
   readonly signal: AbortSignal;
   readonly isReplication?: boolean;
+  /** Sends each query at once, without waiting for the answer to the one before. */
+  readonly isPipelined?: boolean;
   /** Default: none. */
   readonly queryTimeoutMs?: number;
 }
 
 /** A server on another machine must have a valid certificate, unless the URL has an `sslmode`. */
 export async function connect(database: Database, options: ConnectOptions): Promise<Client> {
-  const { isReplication, name, queryTimeoutMs, signal } = options;
+  const { isPipelined, isReplication, name, queryTimeoutMs, signal } = options;
   signal.throwIfAborted();
   const config = configOf(database);
   const client = new Client({
@@ -103,6 +105,7 @@ export async function connect(database: Database, options: ConnectOptions): Prom
     application_name: `ottla connect ${name}`,
     connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
     query_timeout: queryTimeoutMs,
+    pipeline: isPipelined,
     keepAlive: true,
     keepAliveInitialDelayMillis: CONNECT_TIMEOUT_MS,
     ...(isReplication && { replication: "database" }),

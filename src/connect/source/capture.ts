@@ -7,7 +7,7 @@ import { connect, quoteTable } from "../postgres/connection.ts";
 import { inAttempt } from "../runner.ts";
 import { BATCH_BYTES_MAX, ensureTopics } from "../topics.ts";
 import { readServer } from "./catalog.ts";
-import { Changes } from "./changes.ts";
+import { Changes, PART_BYTES } from "./changes.ts";
 import { judgeFacts } from "./core/facts.ts";
 import { OTHER_HISTORY, whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
@@ -30,7 +30,6 @@ import { Writer } from "./writer.ts";
 const SURVEY_INTERVAL_MS = 3_000;
 /** A query that is sent to a vanished host would otherwise wait for a quarter of an hour. */
 const QUERY_TIMEOUT_MS = 60_000;
-const SNAPSHOT_COMMIT_BYTES = 4 * 2 ** 20;
 /** From this version on, a standby can keep a copy of the slot. */
 const FAILOVER_VERSION = 17;
 const TOPIC_CONFIGS = {
@@ -178,7 +177,7 @@ export class Capture {
       await changes.follow(snapshot.lsn, () => false);
       for (const wanted of stale) {
         await tables.copy(wanted, snapshot, found, async () => {
-          if (tables.writer.bytes >= SNAPSHOT_COMMIT_BYTES) await changes.commit();
+          if (tables.writer.bytes >= PART_BYTES) await changes.commit();
         });
         await changes.commit();
       }

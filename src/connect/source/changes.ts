@@ -9,6 +9,8 @@ import type { Tables } from "./tables.ts";
 
 /** A transaction whose records take more is committed in parts. */
 export const ATOMIC_BYTES: number = 32 * 2 ** 20;
+/** The size of a commit that need not be atomic: in a snapshot, and after the first part of a transaction. */
+export const PART_BYTES: number = 4 * 2 ** 20;
 /** Without changes, the position is stored this often, so that PostgreSQL can delete the WAL of other tables. */
 const IDLE_COMMIT_MS = 5_000;
 
@@ -20,6 +22,7 @@ interface OpenTransaction {
   changesCount: number;
   /** What the writer had of earlier transactions. */
   earlierBytes: number;
+  bytesMax: number;
 }
 
 export interface ChangesOptions {
@@ -119,7 +122,14 @@ export class Changes {
     const timeMs = Math.min(unixMsOf(begin.timeUs), Date.now());
     const earlierBytes = this.#options.tables.writer.bytes;
     if (earlierBytes === 0) this.currentAtMs = timeMs;
-    this.#open = { begin, timeMs, writtenCount, changesCount: 0, earlierBytes };
+    this.#open = {
+      begin,
+      timeMs,
+      writtenCount,
+      changesCount: 0,
+      earlierBytes,
+      bytesMax: ATOMIC_BYTES,
+    };
   }
 
   /** Returns whether records wait for a commit. */
@@ -138,7 +148,9 @@ export class Changes {
     if (++open.changesCount <= open.writtenCount) return false;
     const { tables } = this.#options;
     tables.change(change, originOf(open, change.lsn));
-    return tables.writer.bytes - open.earlierBytes > ATOMIC_BYTES;
+    if (tables.writer.bytes - open.earlierBytes <= open.bytesMax) return false;
+    open.bytesMax = PART_BYTES;
+    return true;
   }
 
   /** It finds the keys in the topics, so earlier changes are committed first. A restart deletes the keys that are left. */

@@ -1,5 +1,5 @@
 /** Writes records as rows, with one statement for all that have the same form. */
-import { type Client, escapeIdentifier } from "pg";
+import { type Client, escapeIdentifier, type QueryConfig } from "pg";
 import { headerBytes, headerText } from "../../../client/index.ts";
 import { describeFinding, stopAtProblems, stopped } from "../../connector.ts";
 import { JSON_NULLS_HEADER, TYPES_HEADER } from "../../core/row-headers.ts";
@@ -17,6 +17,9 @@ import {
 
 /** In a table that the sink creates, the column for keys that are not JSON objects. */
 const KEY_COLUMN = "_key";
+
+/** Rows are sent in slices of this many values, so that PostgreSQL writes one while the next is encoded. */
+const SLICE_CELLS = 10_000;
 
 export interface Writing {
   readonly mode: "upsert" | "append";
@@ -58,6 +61,20 @@ export async function writeRows(
   const filled = rows.filter(({ entry }) => entry.value !== null);
   const table = found.isOwn ? await grow(client, found, filled, isKeyNew ? key : undefined) : found;
 
+  const sliceCount = Math.ceil(SLICE_CELLS / (table.columns.length + 1));
+  const sent: Promise<unknown>[] = [];
+  try {
+    for (let at = 0; at < rows.length; at += sliceCount)
+      for (const query of queriesOf(table, key, rows.slice(at, at + sliceCount)))
+        sent.push(client.query(query));
+  } finally {
+    await Promise.allSettled(sent);
+  }
+  await Promise.all(sent);
+  return table;
+}
+
+function queriesOf(table: Table, key: readonly string[], rows: readonly Row[]): QueryConfig[] {
   const statements = new Map<string, Statement>();
   const latest = new Map<string | number, readonly [Statement, readonly string[]]>();
   let form: ReturnType<typeof formOf> | undefined;
@@ -70,13 +87,12 @@ export async function writeRows(
   }
   const groups = Map.groupBy(latest.values(), ([statement]) => statement);
   // A deleted row may hold a unique value that a new row needs.
-  for (const [statement, group] of [...groups].sort(([a], [b]) => +b.isDeletion - +a.isDeletion)) {
-    const arrays = statement.columns.map(
-      (_, at) => `{${group.map(([, cells]) => cells[at]).join()}}`,
-    );
-    await client.query(sqlOf(table, key, statement, group.length), arrays);
-  }
-  return table;
+  return [...groups]
+    .sort(([a], [b]) => +b.isDeletion - +a.isDeletion)
+    .map(([statement, group]) => ({
+      text: sqlOf(table, key, statement, group.length),
+      values: statement.columns.map((_, at) => `{${group.map(([, cells]) => cells[at]).join()}}`),
+    }));
 }
 
 /** The record's key supplies the key's columns that its value lacks. */

@@ -63,7 +63,7 @@ SELECT obj_description(c.oid, 'pg_class') IS NOT DISTINCT FROM '${OWN_COMMENT}' 
 FROM pg_class c WHERE c.oid = to_regclass($1)`;
 
 export async function readTable(client: Client, name: string): Promise<Table | undefined> {
-  const { rows } = await client.query(TABLE, [name]);
+  const { rows } = await client.query({ name: "table", text: TABLE, values: [name] });
   return rows[0] && { ...rows[0], name };
 }
 

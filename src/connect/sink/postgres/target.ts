@@ -48,7 +48,7 @@ export class PostgresTarget implements Target {
     database: Database,
     mappings: readonly Mapping[],
   ): Promise<PostgresTarget> {
-    const client = await connect(database, { name, signal });
+    const client = await connect(database, { name, signal, isPipelined: true });
     await watch(client, () => connect(database, { name, signal }), signal);
     await client.query(SESSION);
     const target = new PostgresTarget(client);
@@ -104,16 +104,17 @@ export class PostgresTarget implements Target {
 
   async #writeTopic(destination: Destination, lanes: readonly Lane[], chunk: Chunk): Promise<void> {
     const name = quoteTable(destination.table);
-    // The lock keeps the table as it is read here.
-    await this.#client.query(`LOCK TABLE ${name} IN ROW EXCLUSIVE MODE`);
     const parts = lanes.map((lane) => chunk.get(lane)!);
-    await destination.positions.advance(
-      lanes,
-      parts.map(({ end }) => end),
-    );
+    const ends = parts.map(({ end }) => end);
+    const [, , found] = await Promise.all([
+      // The lock keeps the table as it is read here.
+      this.#client.query(`LOCK TABLE ${name} IN ROW EXCLUSIVE MODE`),
+      destination.positions.advance(lanes, ends),
+      readTable(this.#client, name),
+    ]);
     const entries = parts.flatMap((part) => part.entries).filter(({ refusal }) => !refusal);
     if (entries.length === 0) return;
-    const table = await this.#apply(destination, (await readTable(this.#client, name))!, entries);
+    const table = await this.#apply(destination, found!, entries);
     if (!table.isOwn || destination.mode === "append") return;
     for (const { raw, refusal, types } of entries) {
       if (types && !refusal && raw.timestamp >= (destination.newest?.timestamp ?? -1))

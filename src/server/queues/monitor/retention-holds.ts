@@ -80,6 +80,7 @@ export class RetentionHolds {
   holdMs(replica: ReplicaName, endOffset: Offset, { against, isDiskFull }: HoldMoment): number {
     const { image } = this.#lifecycle.loader;
     if (internalTopic(replica.topic, image.metadataVersion) !== undefined) return 0;
+    // Tombstones are small, and a reader cannot tell that it has missed one.
     if (against === "tombstone-expiry")
       return this.#isUnread(replica, endOffset, TOMBSTONE_RETENTION) ? UNREAD_HOLD_MS : 0;
     const awaitsCopy = awaitsQueues(mirrorOf(image, replica.topicId));
@@ -91,7 +92,8 @@ export class RetentionHolds {
     }
     if (against !== "compaction") {
       // Both are asked before either decides, so that the next check has both answers.
-      const isUnread = !awaitsCopy && this.#isUnread(replica, endOffset);
+      const isUnread =
+        !awaitsCopy && this.held.hasSpare(replica) && this.#isUnread(replica, endOffset);
       if (this.#hasOtherLetters(replica, endOffset) !== false) return Infinity;
       if (isUnread) longestMs = Math.max(longestMs, UNREAD_HOLD_MS);
     }
@@ -144,7 +146,6 @@ export class RetentionHolds {
     const coordinatorsCount = topicByName(image, OFFSETS_TOPIC)?.partitions.length ?? 0;
     return (
       this.#image !== undefined &&
-      this.held.hasSpare(replica) &&
       hasDefaultRetention(image, replica.topic, config, key) &&
       this.#unread.needs(replica, endOffset, coordinatorsCount)
     );

@@ -1,7 +1,11 @@
 import { connect, createServer, type Socket } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { Producer } from "../../src/client/index.ts";
-import { avroSerializer, SchemaRegistry } from "../../src/client/schema/index.ts";
+import {
+  avroSerializer,
+  protobufSerializer,
+  SchemaRegistry,
+} from "../../src/client/schema/index.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
 import type { WatchedProcess } from "../support/watched-process.ts";
 import { deadLettersOf, newTopic, typed } from "./sink-support.ts";
@@ -111,6 +115,61 @@ describe("rows", () => {
     expect(await sql("SELECT id = 1 AS first, sku, a, b, twice FROM t ORDER BY sku")).toEqual([
       { first: true, sku: 7, a: "d", b: null, twice: 14 },
       { first: false, sku: 8, a: null, b: null, twice: 16 },
+    ]);
+  });
+
+  it("keeps the order of records that spell one key differently", async () => {
+    const { caughtUp, send, sql, start } = await newSink({ compact: true });
+    await sql("CREATE TABLE t (id uuid PRIMARY KEY, n int)");
+    const [gone, kept] = ["a", "b"].map((digit) => digit.repeat(32)) as [string, string];
+    await send([
+      { key: gone, value: `{"id":"${gone.toUpperCase()}","n":1}` },
+      { key: gone, value: null },
+      { key: kept, value: null },
+      { key: kept, value: `{"id":"${kept.toUpperCase()}","n":2}` },
+    ]);
+    await caughtUp(start());
+    expect(await sql("SELECT n FROM t")).toEqual([{ n: 2 }]);
+  });
+
+  it("stops at a key column that would merge a source's keys", async () => {
+    const { command, file, send, sql } = await newSink({ compact: true, partitions: 2 });
+    await sql("CREATE EXTENSION citext; CREATE TABLE t (id citext PRIMARY KEY)");
+    const row = '{"id":"Bob"}';
+    await send([{ key: row, value: row, partition: 1, headers: typed({ id: "text" }) }]);
+    expect((await command(file)).stderr).toContain("takes different texts as equal");
+  });
+
+  it("types Protobuf's fields by their schema", async () => {
+    const { caughtUp, columns, send, sql, start, topic } = await newSink();
+    const url = world.cluster.httpUrl;
+    const schema = `syntax = "proto3";
+      message T { int64 n = 1; uint64 big = 2; bytes raw = 3; float f = 4; uint32 u = 5; repeated int32 list = 6; }`;
+    const serialize = protobufSerializer(new SchemaRegistry({ url }), {
+      schema,
+      autoRegisterSchemas: true,
+    });
+    const full = {
+      n: 2n ** 62n + 1n,
+      big: 2n ** 64n - 1n,
+      raw: Buffer.from([0, 255]),
+      f: 0.1,
+      u: 2 ** 32 - 1,
+      list: [1],
+    };
+    for (const each of [full, {}]) await send([{ value: await serialize(each, { topic }) }]);
+    await caughtUp(start(["--registry-url", url]));
+    expect(await columns()).toEqual([
+      "n bigint",
+      "big numeric(20,0)",
+      "raw bytea",
+      "f real",
+      "u bigint",
+      "list jsonb",
+    ]);
+    expect((await sql("SELECT t::text AS row FROM t ORDER BY n")).map(({ row }) => row)).toEqual([
+      String.raw`(0,0,"\\x",0,0,[])`,
+      String.raw`(4611686018427387905,18446744073709551615,"\\x00ff",0.1,4294967295,[1])`,
     ]);
   });
 
@@ -295,7 +354,7 @@ describe("faults", () => {
     await obey(/offsets 1 to 2 of .* were removed/);
     await world.admin.deleteTopics([topic]);
     await (await newTopic(world, topic))(numbered(10, 5));
-    await obey(/created again/);
+    await obey(/created again.*move or delete its rows/);
     expect((await sql("SELECT n FROM t")).map(({ n }) => +n)).toEqual([0, 3, 10, 11, 12, 13, 14]);
   });
 

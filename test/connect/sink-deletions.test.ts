@@ -65,3 +65,34 @@ it.each(["toPostgres", "toFiles"])(
     await runUntil(3);
   },
 );
+
+it("counts the time for which its group has held the tombstones", async () => {
+  const { command, file, name, sql, start, url, write } = await newCase(world);
+  const send = await newTopic(world, name, { compact: true });
+  write({ toPostgres: [{ name, url, topics: [name] }] });
+  const group = `connect.${name}`;
+  const runUntil = async (offset: number) => {
+    const sink = start();
+    await sink.until("it commits", async () =>
+      (await world.admin.listGroupOffsets(group)).some((each) => each.offset === offset),
+    );
+    await sink.stop();
+  };
+  const setPosition = (days: number) =>
+    sql(`UPDATE ottla_positions SET next_offset = 1, current_at = now() - interval '${days} days'`);
+  await send([{ key: "a", value: "{}" }]);
+  await runUntil(1);
+  await send(["b", "b"].map((key) => ({ key, value: "{}" })));
+  const changes = [{ key: "max.compaction.lag.ms", value: 100, operation: "set" as const }];
+  await world.admin.alterConfigs([{ type: "topic", name, changes }], { confirm: true });
+  await expect.poll(() => recordsOf(world, name), { timeout: 90_000 }).toHaveLength(2);
+
+  await setPosition(32);
+  expect((await command(file)).stderr).toContain("they stay for 2678400000 ms");
+  await setPosition(2);
+  await runUntil(3);
+  // As after a restore of the database: the group is ahead, so it has held nothing.
+  await setPosition(2);
+  for (const _ of [1, 2])
+    expect((await command(file)).stderr).toContain("they stay for 86400000 ms");
+});

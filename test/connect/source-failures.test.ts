@@ -225,6 +225,21 @@ it("keeps the spellings of one number in one partition", async () => {
   ]);
 });
 
+it.each([
+  ["citext", true],
+  ["text COLLATE folded", true],
+  ["float8", true],
+  ["varchar(9)", false],
+  ["uuid", false],
+  ["timestamptz", false],
+])("knows whether a key of %s has several spellings", async (type, isLoose) => {
+  const schema = `CREATE EXTENSION citext; CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+    CREATE TABLE items (n int, id ${type}, PRIMARY KEY (n, id))`;
+  const test = await sourceCase(world, schema, { tables: [{ table: "items", partitions: 3 }] });
+  const { stdout } = await test.command(test.file, "--check");
+  expect(stdout).toContain(isLoose ? "must have one partition" : ": ready");
+});
+
 it("keeps one spelling of its keys in a topic, also while it runs and after a drop", async () => {
   const test = await sourceCase(world, ITEMS + fill(1, 1), items);
   const run = await test.follow();

@@ -147,7 +147,7 @@ it.each(["DEFAULT", "FULL"])(
   },
 );
 
-it("takes an omitted value from a renamed column, and never from a retyped or replaced one", async () => {
+it("takes an omitted value from a renamed column, and never from a retyped, replaced or rewritten one", async () => {
   const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text); INSERT INTO docs VALUES (1, 0, '"' || ${LARGE} || '"')`;
   const test = await sourceCase(world, schema, { tables: ["docs"] });
   const run = await test.follow();
@@ -156,6 +156,7 @@ it("takes an omitted value from a renamed column, and never from a retyped or re
     "RENAME body TO doc",
     "ALTER doc TYPE jsonb USING doc::jsonb",
     `DROP doc, ADD doc jsonb DEFAULT to_jsonb(random() || '${body}'::text)`,
+    `ALTER doc TYPE jsonb USING to_jsonb('new' || doc::text)`,
   ];
   for (const [at, migration] of migrations.entries()) {
     await test.sql(
@@ -170,7 +171,8 @@ it("takes an omitted value from a renamed column, and never from a retyped or re
     { id: 1, n: 1, doc: body },
     { id: 1, n: 2, doc: body },
     { id: 1, n: 4, doc: JSON.parse(body) },
-    { id: 1, n: 6, doc },
+    { id: 1, n: 6, doc: JSON.parse(doc.slice(3)) },
+    { id: 1, n: 8, doc },
   ]);
 });
 

@@ -9,7 +9,6 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { type ParsedSchema, SchemaError } from "../../core/model/schema-types.ts";
 import type { Context } from "../connector.ts";
 import { TYPES_HEADER } from "../core/row-headers.ts";
-import { avroColumnsOf } from "./avro-columns.ts";
 import {
   checkJson,
   type Fields,
@@ -18,6 +17,7 @@ import {
   type Types,
   typesOf,
 } from "./core/json-values.ts";
+import { columnsOf } from "./schema-columns.ts";
 import type { Entry } from "./target.ts";
 
 type Field = "key" | "value";
@@ -84,7 +84,7 @@ export class Decoder {
       if (!lookups.has(id)) lookups.set(id, schemas.get(key, `${raw.topic}-${field}`));
       const schema = await lookups.get(id)!;
       const json = schema.decodeJson(payload);
-      const columns = avroColumnsOf(schema);
+      const columns = columnsOf(schema, payload);
       this.#schemaTypes = columns?.types;
       return json === "null" ? json : (columns?.respell(json) ?? json);
     } catch (thrown) {

@@ -1,4 +1,4 @@
-/** Gives the fields of an Avro record the types and the spelling that a source's row has. */
+/** Gives the fields of an Avro or Protobuf record the types and the spelling that a source's row has. */
 import type { ParsedSchema } from "../../core/model/schema-types.ts";
 import { type AvroType, decimalOf } from "../../schema/avro/model.ts";
 import { parseAvro } from "../../schema/avro/parse.ts";
@@ -7,10 +7,32 @@ import { fieldsOf, plainText, type Types } from "./core/json-values.ts";
 /** From JSON to JSON. */
 type Respell = (json: string) => string;
 
-export interface AvroColumns {
+export interface SchemaColumns {
   readonly types: Types;
   readonly respell: Respell;
 }
+
+interface Column {
+  readonly type: string;
+  readonly respell?: Respell;
+}
+
+const bytea = (encoding: BufferEncoding): Column => ({
+  type: "bytea",
+  respell: (json) => `"\\\\x${Buffer.from(plainText(json), encoding).toString("hex")}"`,
+});
+
+/** A Timestamp stays text, because PostgreSQL and Parquet's readers would round its nanoseconds. */
+const PROTOBUF: readonly (readonly [RegExp, Column])[] = [
+  [/^(?:int|sint|sfixed)32/, { type: "int4" }],
+  [/^(?:uint|fixed)64/, { type: "numeric(20,0)" }],
+  [/\d$/, { type: "int8", respell: plainText }],
+  [/^float/, { type: "float4" }],
+  [/^double/, { type: "float8" }],
+  [/^bool/, { type: "bool" }],
+  [/^bytes/, bytea("base64")],
+  [/^string/, { type: "text" }],
+];
 
 const PLAIN: Partial<Record<AvroType["kind"], string>> = {
   boolean: "bool",
@@ -33,25 +55,37 @@ const TIMES: ReadonlyMap<unknown, readonly [string, bigint, RegExp]> = new Map([
   ["long local-timestamp-micros", ["timestamp", 1n, /^[^Z]*/]],
 ]);
 
-const known = new WeakMap<ParsedSchema, AvroColumns>();
+const known = new WeakMap<object, SchemaColumns>();
 
-/** Undefined for the other formats, whose JSON needs no schema to be understood. */
-export function avroColumnsOf(schema: ParsedSchema): AvroColumns | undefined {
-  if (schema.type !== "AVRO") return undefined;
-  if (!known.has(schema)) known.set(schema, columnsOf(parseAvro(schema.inlined()!, []).root));
-  return known.get(schema);
+/** Undefined for JSON Schema, whose records are understood without it. */
+export function columnsOf(schema: ParsedSchema, payload: Uint8Array): SchemaColumns | undefined {
+  if (schema.type === "JSON") return undefined;
+  const scalars = schema.scalarsOf?.(payload);
+  const id = scalars ?? schema;
+  if (!known.has(id)) known.set(id, scalars ? ofProtobuf(scalars) : ofAvro(schema));
+  return known.get(id);
 }
 
-function columnsOf(root: AvroType): AvroColumns {
-  const types = new Map<string, string>();
-  if (root.kind !== "record") return { types, respell: columnOf(root).respell ?? String };
-  const respells = new Map<string, Respell>();
-  for (const [name, field] of root.fields) {
-    const { respell, type } = columnOf(field.type);
-    types.set(name, type);
-    if (respell !== undefined) respells.set(name, respell);
-  }
+function ofProtobuf(scalars: ReadonlyMap<string, string>): SchemaColumns {
+  return ofFields(
+    [...scalars].map(([name, scalar]) => [name, PROTOBUF.find(([form]) => form.test(scalar))![1]]),
+  );
+}
+
+function ofAvro(schema: ParsedSchema): SchemaColumns {
+  const { root } = parseAvro(schema.inlined()!, []);
+  if (root.kind !== "record")
+    return { types: new Map(), respell: columnOf(root).respell ?? String };
+  return ofFields([...root.fields].map(([name, { type }]) => [name, columnOf(type)]));
+}
+
+function ofFields(fields: readonly (readonly [string, Column])[]): SchemaColumns {
+  const types = new Map(fields.map(([name, { type }]) => [name, type]));
+  const respells = new Map(
+    fields.flatMap(([name, { respell }]) => (respell ? [[name, respell]] : [])),
+  );
   const respell: Respell = (json) => {
+    if (json[0] !== "{") return json;
     const { names, values } = fieldsOf(json);
     const printed = names.map((name, at) => {
       const value = values[at]!;
@@ -62,18 +96,14 @@ function columnsOf(root: AvroType): AvroColumns {
   return { types, respell: respells.size > 0 ? respell : String };
 }
 
-function columnOf(type: AvroType): { readonly type: string; readonly respell?: Respell } {
+function columnOf(type: AvroType): Column {
   if (type.kind === "union") {
     const [only, ...others] = type.branches.filter(({ kind }) => kind !== "null");
     return only === undefined || others.length > 0 ? { type: "jsonb" } : columnOf(only);
   }
   const decimal = decimalOf(type);
   if (decimal !== undefined) return { type: `numeric(${decimal.precision},${decimal.scale})` };
-  if (type.kind === "bytes" || type.kind === "fixed")
-    return {
-      type: "bytea",
-      respell: (json) => `"\\\\x${Buffer.from(plainText(json), "latin1").toString("hex")}"`,
-    };
+  if (type.kind === "bytes" || type.kind === "fixed") return bytea("latin1");
   const time = TIMES.get(`${type.kind} ${type.properties["logicalType"]}`);
   if (time === undefined) return { type: PLAIN[type.kind] ?? "jsonb" };
   const [name, unitUs, part] = time;

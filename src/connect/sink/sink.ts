@@ -112,10 +112,13 @@ async function copy(context: Context, work: Work): Promise<never> {
   const origins = await readOrigins();
   const target = await work.open(context, topics);
   const lanes = await loadLanes(context, target, work.partitions, origins);
-  await using _commits = commitToGroup(work.member, lanes);
+  const deletions = new Deletions(context, target, lanes, connectorId(work.settings.name));
+  await deletions.start();
+  await using _commits = commitToGroup(work.member, () =>
+    lanes.filter((lane) => deletions.mayCommit(lane)),
+  );
   await using letters = new DeadLetters(context, work.settings);
   await using reader = new ChunkReader(context, target, lanes);
-  const deletions = new Deletions(context, target, lanes);
   for (;;) {
     const chunk = await reader.next();
     // Checked after the reading, so that the chunk has no record of another origin.
@@ -173,16 +176,16 @@ async function loadLanes(
       throw stopped(
         `offsets ${offset} to ${start.offset - 1} of ${at} were removed before they were stored. To go on without them, ${target.howToForget(start, "partition")}`,
       );
-    // Before its first record, a sink has no row that could stay.
+    // A first copy starts now, whenever its position was stored.
     return offset === 0 ? start : Object.assign(start, { offset, currentMs });
   });
 }
 
-/** A commit that fails costs nothing, because the next one replaces it and no sink reads it. */
-function commitToGroup(member: Consumer, lanes: readonly Lane[]): AsyncDisposable {
+/** A commit that fails costs nothing, because the next one replaces it and no sink continues from it. */
+function commitToGroup(member: Consumer, lanes: () => readonly Lane[]): AsyncDisposable {
   let committed = "";
   const commit = async (): Promise<void> => {
-    const offsets = lanes.map(({ offset, partition, topic }) => ({ topic, partition, offset }));
+    const offsets = lanes().map(({ offset, partition, topic }) => ({ topic, partition, offset }));
     const text = offsets.map(({ offset }) => offset).join();
     if (text === committed) return;
     committed = text;

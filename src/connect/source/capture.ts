@@ -12,7 +12,6 @@ import { judgeFacts } from "./core/facts.ts";
 import { OTHER_HISTORY, whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import { Replication } from "./replication.ts";
-import { hasManySpellings } from "./row-shape.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import {
@@ -32,12 +31,7 @@ const SURVEY_INTERVAL_MS = 3_000;
 const QUERY_TIMEOUT_MS = 60_000;
 /** From this version on, a standby can keep a copy of the slot. */
 const FAILOVER_VERSION = 17;
-const TOPIC_CONFIGS = {
-  "cleanup.policy": "compact",
-  "max.message.bytes": BATCH_BYTES_MAX,
-  // A sink can be away for this long.
-  "delete.retention.ms": 31 * 86_400_000,
-};
+const TOPIC_CONFIGS = { "cleanup.policy": "compact", "max.message.bytes": BATCH_BYTES_MAX };
 
 export interface CaptureOptions {
   readonly settings: SourceSettings;
@@ -122,7 +116,7 @@ export class Capture {
     const missing = settings.tables.flatMap((wanted) => {
       const { topic: name } = wanted;
       if (name === undefined || found.topics.some((each) => each.name === name)) return [];
-      const partitions = hasManySpellings(found.tables.get(quoteTable(wanted))!.keyForm)
+      const partitions = found.tables.get(quoteTable(wanted))!.hasLooseKey
         ? 1
         : (wanted.partitions ?? state.get(`topic ${name}`)?.partitionsCount);
       return { name, partitions, configs: TOPIC_CONFIGS };

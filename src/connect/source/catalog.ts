@@ -3,6 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, escapeLiteral } from "pg";
 import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
+import { looseColumnsSql } from "../postgres/loose-keys.ts";
+import type { Layout } from "./core/facts.ts";
 import { type Column, parseLsn } from "./core/pgoutput.ts";
 import type { Server } from "./core/position.ts";
 import { keyFormOf, type TypedColumn } from "./row-shape.ts";
@@ -18,6 +20,7 @@ export interface CatalogTable extends TableName {
   readonly key: readonly string[];
   readonly keyForm: string;
   readonly isKeyDeferrable: boolean;
+  readonly hasLooseKey: boolean;
   readonly columns: readonly CatalogColumn[];
   /** The table and its partitions at any depth. */
   readonly parts: readonly Part[];
@@ -56,6 +59,7 @@ SELECT json_build_object(
   'key', ARRAY(SELECT attname FROM unnest(k.conkey) WITH ORDINALITY AS u (number, place)
     JOIN pg_attribute ON attrelid = c.oid AND attnum = number ORDER BY place),
   'isKeyDeferrable', coalesce(k.condeferrable, false),
+  'hasLooseKey', ${looseColumnsSql("i.indrelid = c.oid AND i.indisprimary")} <> '{}',
   'ancestors', ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid),
   'columns', ARRAY(SELECT json_build_object(
       'name', a.attname, 'number', a.attnum, 'typeOid', a.atttypid::int8, 'typeModifier', a.atttypmod,
@@ -103,12 +107,12 @@ export async function untilVisible(client: Client, xid: number): Promise<void> {
   while ((await client.query(isHeld)).rowCount !== 0) await sleep(10);
 }
 
-/** Each column's number, which a rename keeps. */
-export async function readColumnNumbers(client: Client, oid: number): Promise<Map<string, number>> {
-  const { rows } = await client.query(
-    `SELECT attname, attnum FROM pg_attribute WHERE attrelid = ${oid}`,
-  );
-  return new Map(rows.map(({ attname, attnum }) => [attname, attnum]));
+export async function readLayout(client: Client, oid: number): Promise<Layout> {
+  const { rows } = await client.query(`SELECT
+    ARRAY(SELECT json_build_array(attname, attnum) FROM pg_attribute WHERE attrelid = ${oid}) AS numbers,
+    ARRAY(SELECT json_build_array(oid::int8, relfilenode::int8) FROM pg_class
+      WHERE oid = ANY (${oid}::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(${oid})))) AS files`);
+  return { numbers: new Map(rows[0].numbers), files: new Map(rows[0].files) };
 }
 
 export interface Publication {

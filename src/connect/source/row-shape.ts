@@ -29,11 +29,6 @@ export function keyFormOf(columns: readonly TypedColumn[], key: readonly string[
   return parts.join(", ");
 }
 
-/** Whether one row's key can be written in two ways, as 1.0 and 1.00 can. */
-export function hasManySpellings(keyForm: string): boolean {
-  return / (?:numeric|float[48]|interval|jsonb)(?:\[\])?(?:, |$)/.test(keyForm);
-}
-
 type Headers = readonly { readonly key: string; readonly value: Buffer | string }[];
 
 interface Field extends TypedColumn {

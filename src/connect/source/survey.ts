@@ -21,7 +21,6 @@ import {
   serverFindings,
   tableFindings,
 } from "./requirements.ts";
-import { hasManySpellings } from "./row-shape.ts";
 import type { SourceState, TableKey } from "./state.ts";
 import type { Format } from "./values.ts";
 
@@ -67,16 +66,14 @@ export async function survey(
     findings.push(...tableFindings(wanted, table, server));
     const topic = topics.find(({ name }) => name === wanted.topic);
     // In another partition, the tombstone of the old spelling could delete the row from a sink.
-    if (
-      table &&
-      hasManySpellings(table.keyForm) &&
-      (topic?.partitions.length ?? wanted.partitions ?? 1) > 1
-    )
+    if (table?.hasLooseKey && (topic?.partitions.length ?? wanted.partitions ?? 1) > 1)
       findings.push(
         problem(
-          `the key (${table.keyForm}) of ${quoteTable(wanted)} has several spellings, such as 1.0 and 1.00, so its topic must have one partition`,
+          `the key of ${quoteTable(wanted)} can have several spellings, as 1.0 and 1.00 are one number, so its topic must have one partition`,
         ),
       );
+    if (topic?.demandsSchema !== undefined)
+      findings.push(problem(`${topic.name} demands a schema, but a source writes plain JSON`));
   }
   const plan = planPublication(settings.slot, publication, settings.tables, tables, server);
   return {

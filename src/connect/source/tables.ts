@@ -2,8 +2,8 @@
 import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, readColumnNumbers, TypeNames, untilVisible } from "./catalog.ts";
-import { earlierNamesOf } from "./core/facts.ts";
+import { type CatalogServer, readLayout, TypeNames, untilVisible } from "./catalog.ts";
+import { earlierNamesOf, type Layout } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -29,8 +29,8 @@ export interface TablesOptions {
 /** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
 type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
 
-/** A column of the stream, with its number if today's table has its name. */
-type Described = TypedColumn & Column & { readonly number: number | undefined };
+/** A table's columns as the stream has them. */
+type Described = { readonly columns: readonly (TypedColumn & Column)[]; readonly layout: Layout };
 
 /** No table has this fact, so it causes a snapshot. The others stay, because they describe the topic's rows. */
 const INCOMPLETE = "incomplete";
@@ -41,7 +41,7 @@ export class Tables implements Disposable {
   readonly #types: TypeNames;
   readonly #topics = new Map<WantedTable, TableTopic>();
   readonly #outbox: Outbox | undefined;
-  readonly #columns = new Map<number, readonly Described[]>();
+  readonly #described = new Map<number, Described>();
   readonly #routes = new Map<number, Route>();
 
   constructor(options: TablesOptions) {
@@ -96,11 +96,10 @@ export class Tables implements Disposable {
   async describe(oid: number, columns: readonly Column[], xid: number): Promise<void> {
     await untilVisible(this.#options.client, xid);
     const typed = await this.#types.of(columns);
-    const numbers = await readColumnNumbers(this.#options.client, oid);
-    this.#columns.set(
-      oid,
-      columns.map((column, at) => ({ ...column, ...typed[at]!, number: numbers.get(column.name) })),
-    );
+    this.#described.set(oid, {
+      columns: columns.map((column, at) => ({ ...column, ...typed[at]! })),
+      layout: await readLayout(this.#options.client, oid),
+    });
     this.#routes.delete(oid);
   }
 
@@ -138,7 +137,7 @@ export class Tables implements Disposable {
     if (table === undefined || table.oid !== surveyed.oid || table.keyForm !== claim.keyForm)
       return;
     const { key, oid } = table;
-    const facts = [...new Set(claim.facts).add(INCOMPLETE)];
+    const facts = [...factsOf(settings, wanted, table, survey).keys()];
     const stored = { ...claim, oid, name: quoteTable(wanted), key, facts };
     const columns = copiedColumns(wanted, table, survey.server.version);
     const typed = await this.#types.of(columns);
@@ -164,7 +163,8 @@ export class Tables implements Disposable {
       }
     } else {
       // From the first record on, the topic gets every change, also if the snapshot is interrupted.
-      state.set(keyOf(wanted), stored);
+      const mixed = [...new Set([...claim.facts, ...facts, INCOMPLETE])];
+      state.set(keyOf(wanted), { ...stored, facts: mixed });
       const shape = new RowShape(typed, { key, format: settings.format });
       await topic.replace(
         { shape, batches: batches() },
@@ -172,10 +172,7 @@ export class Tables implements Disposable {
         pause,
       );
     }
-    state.set(keyOf(wanted), {
-      ...stored,
-      facts: [...factsOf(settings, wanted, table, survey).keys()],
-    });
+    state.set(keyOf(wanted), stored);
     this.#routes.clear();
     context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
   }
@@ -193,9 +190,10 @@ export class Tables implements Disposable {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const columns = this.#columns.get(oid)!.map((column) => ({
+      const described = this.#described.get(oid)!;
+      const columns = described.columns.map((column) => ({
         ...column,
-        earlierNames: earlierNamesOf(stored.facts, column, column.number),
+        earlierNames: earlierNamesOf(stored.facts, column, described.layout),
       }));
       const shape = new RowShape(columns, {
         key: stored.key,
@@ -220,11 +218,11 @@ export class Tables implements Disposable {
         `an update of ${name} omits a large value, so the connector has to read ${topic.topic} first. REPLICA IDENTITY FULL avoids that`,
       );
     }
-    // The row is not in the topic yet, or a migration has rewritten the value.
+    // The row is not in the topic yet, or a migration may have changed the value.
     const stored = state.get(keyOf(wanted))!;
     if (stored.facts.length === 0 || stored.facts.includes(INCOMPLETE)) return;
     context.log(
-      `an update of ${name} omits a large value that its topic lacks too; the next snapshot writes that row`,
+      `an update of ${name} omits a large value that its topic lacks or that a migration may have changed; the next snapshot writes such rows`,
     );
     state.set(keyOf(wanted), { ...stored, facts: [...stored.facts, INCOMPLETE] });
   }

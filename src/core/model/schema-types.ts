@@ -98,6 +98,8 @@ export interface SchemaCodec {
   encodeJson(json: string, options?: EncodeOptions): Uint8Array;
   /** Like `decode`, to compact JSON text that `encodeJson` accepts. */
   decodeJson(payload: Uint8Array): string;
+  /** Protobuf only: the type of each single scalar field in the payload's message, such as `sint64`. One message has one map. */
+  scalarsOf?(payload: Uint8Array): ReadonlyMap<string, string> | undefined;
 }
 
 export interface ParsedSchema extends SchemaCodec {

@@ -66,6 +66,7 @@ export const PROTOBUF: Format<ProtobufSchema> = {
     // Records come in runs of one message.
     let lastWritten: { readonly name: string | undefined; readonly root: Root } | undefined;
     let lastRead: Root | undefined;
+    const scalars = new Map<IndexedMessage["type"], ReadonlyMap<string, string>>();
 
     function encode(value: unknown, options: EncodeOptions = {}, start = 0): Uint8Array {
       // A message from Protobuf-ES's generated code names its own type.
@@ -103,6 +104,16 @@ export const PROTOBUF: Format<ProtobufSchema> = {
         const bytes = bufferOf(payload);
         const value = decode(payload, 0, "json");
         return bytes.includes(END_OF_MINUS_ZERO) ? printJson(value) : JSON.stringify(value);
+      },
+      scalarsOf(payload) {
+        const { type } = byIndexes.get(readMessageIndexes(payload).indexes.join())!;
+        if (!scalars.has(type)) {
+          const slots = layoutOf(type, registry).slots.filter(
+            ({ field }) => field.fieldKind === "scalar",
+          );
+          scalars.set(type, new Map(slots.map(({ key, scalar }) => [key, scalar])));
+        }
+        return scalars.get(type);
       },
     };
   },

@@ -1,5 +1,5 @@
 /** Writes records as rows, with one statement for all that have the same form. */
-import { type Client, escapeIdentifier, type QueryConfig } from "pg";
+import { type Client, escapeIdentifier, type QueryConfig, type QueryResult } from "pg";
 import { headerBytes, headerText } from "../../../client/index.ts";
 import { describeFinding, stopAtProblems, stopped } from "../../connector.ts";
 import { JSON_NULLS_HEADER, TYPES_HEADER } from "../../core/row-headers.ts";
@@ -57,12 +57,20 @@ export async function writeRows(
     key.length > 0 ? entries.find(({ raw }) => headerBytes(raw, TYPES_HEADER)) : undefined;
   const order = copied && orderFinding(found, key, copied.fields?.names);
   if (order !== undefined) throw stopped(describeFinding(order));
+  // A source gives such a key one partition, unless its own table tells the spellings apart.
+  const loose = key.find(
+    (name) => found.looseColumns.includes(name) && copied?.types?.get(name) === "text",
+  );
+  if (loose !== undefined && !found.isOwn && entries.some(({ raw }) => raw.partition > 0))
+    throw stopped(
+      `the key ${loose} of ${found.name} takes different texts as equal, and the source's does not; give it the source's type and collation`,
+    );
   const rows = entries.map((entry) => rowOf(entry, key));
   const filled = rows.filter(({ entry }) => entry.value !== null);
   const table = found.isOwn ? await grow(client, found, filled, isKeyNew ? key : undefined) : found;
 
   const sliceCount = Math.ceil(SLICE_CELLS / (table.columns.length + 1));
-  const sent: Promise<unknown>[] = [];
+  const sent: Promise<QueryResult>[] = [];
   try {
     for (let at = 0; at < rows.length; at += sliceCount)
       for (const query of queriesOf(table, key, rows.slice(at, at + sliceCount)))
@@ -70,29 +78,43 @@ export async function writeRows(
   } finally {
     await Promise.allSettled(sent);
   }
-  await Promise.all(sent);
+  if ((await Promise.all(sent)).some(({ rows: [found] }) => found?.collides))
+    throw new Refusal("two records spell one key differently");
   return table;
 }
 
 function queriesOf(table: Table, key: readonly string[], rows: readonly Row[]): QueryConfig[] {
   const statements = new Map<string, Statement>();
-  const latest = new Map<string | number, readonly [Statement, readonly string[]]>();
+  const latest = new Map<string | number, readonly [Statement, cells: string[], key: string[]]>();
   let form: ReturnType<typeof formOf> | undefined;
   for (const [index, row] of rows.entries()) {
     if (!form?.matches(row)) form = formOf(table, key, row, statements);
     const cells = form.cellsOf(row);
     // One statement cannot change a row twice, and only the last change of a key matters.
-    const id = key.length === 0 ? index : form.keyPlaces.map((place) => cells[place]).join();
-    latest.set(id, [form.statement, cells]);
+    const keyCells = form.keyPlaces.map((place) => cells[place]!);
+    latest.set(key.length === 0 ? index : keyCells.join(), [form.statement, cells, keyCells]);
   }
   const groups = Map.groupBy(latest.values(), ([statement]) => statement);
   // A deleted row may hold a unique value that a new row needs.
-  return [...groups]
+  const queries = [...groups]
     .sort(([a], [b]) => +b.isDeletion - +a.isDeletion)
     .map(([statement, group]) => ({
       text: sqlOf(table, key, statement, group.length),
       values: statement.columns.map((_, at) => `{${group.map(([, cells]) => cells[at]).join()}}`),
     }));
+  if (key.length === 0 || queries.length === 1) return queries;
+  // Several statements change the records' order, which is harmless only if the table finds their keys distinct.
+  const values = key.map((_, at) => `{${[...latest.values()].map((each) => each[2][at])}}`);
+  return [{ text: collisionSql(table, key, latest.size), values }, ...queries];
+}
+
+/** The table's own columns give the union their collations. */
+function collisionSql({ columns, name }: Table, key: readonly string[], count: number): string {
+  const parts = key.map(
+    (column, at) =>
+      `unnest($${at + 1}::text[])::${columns.find((each) => each.name === column)!.cast}`,
+  );
+  return `SELECT count(*) < ${count} AS collides FROM (SELECT ${key.map(escapeIdentifier)} FROM ${name} WHERE false UNION SELECT ${parts}) keys`;
 }
 
 /** The record's key supplies the key's columns that its value lacks. */

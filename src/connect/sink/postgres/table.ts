@@ -2,6 +2,7 @@
 import { type Client, DatabaseError, escapeIdentifier } from "pg";
 import { advice, type Finding, problem } from "../../connector.ts";
 import { quoteTable, type TableName } from "../../postgres/connection.ts";
+import { looseColumnsSql } from "../../postgres/loose-keys.ts";
 import { inferredType, widerType } from "../core/column-types.ts";
 import { type Fields, Refusal, type Types } from "../core/json-values.ts";
 
@@ -17,6 +18,7 @@ export interface Table {
   /** The columns of each index that an upsert can use, the primary key's first. */
   readonly keys: readonly (readonly string[])[];
   readonly hasPrimaryKey: boolean;
+  readonly looseColumns: readonly string[];
   /** Whether it is in the publication of a `fromPostgres`. */
   readonly isCaptured: boolean;
   /** The SQL that drops each constraint between rows. `columns` is set for a unique index. */
@@ -36,6 +38,7 @@ export interface Column {
 const TABLE = `
 SELECT obj_description(c.oid, 'pg_class') IS NOT DISTINCT FROM '${OWN_COMMENT}' AS "isOwn",
   EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate) AS "hasPrimaryKey",
+  ${looseColumnsSql("i.indrelid = c.oid")} AS "looseColumns",
   EXISTS (SELECT FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid
     WHERE starts_with(pubname, 'ottla_') AND (prrelid = c.oid OR prrelid IN (SELECT pg_partition_ancestors(c.oid)))) AS "isCaptured",
   ARRAY(SELECT json_build_object(

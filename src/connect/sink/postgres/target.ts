@@ -75,11 +75,11 @@ export class PostgresTarget implements Target {
   }
 
   howToForget({ partition, topic }: Lane, scope: "topic" | "partition"): string {
-    const { mode, positions, table } = this.#destinations.get(topic)!;
-    // The new log may lack the tombstones for the rows that the table has.
-    if (scope === "topic" && mode === "upsert")
-      return `delete its rows from ${quoteTable(table)}, and run:\n    ${positions.deletion()}`;
-    return `run:\n    ${positions.deletion(scope === "topic" ? undefined : partition)}`;
+    const { positions, table } = this.#destinations.get(topic)!;
+    // The log may have these rows again, or lack their tombstones.
+    if (scope === "topic")
+      return `move or delete its rows in ${quoteTable(table)}, and run:\n    ${positions.deletion()}`;
+    return `run:\n    ${positions.deletion(partition)}`;
   }
 
   async write(chunk: Chunk, settle: () => Promise<void>): Promise<void> {

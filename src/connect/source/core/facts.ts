@@ -31,15 +31,28 @@ export function columnFact({ name, number, typeOid }: ColumnFact): string {
   return `column ${number} ${typeOid} ${name}`;
 }
 
+/** From today's catalog, which may be ahead of the stream. */
+export interface Layout {
+  /** Of each column. A rename keeps it. */
+  readonly numbers: ReadonlyMap<string, number>;
+  /** By the oids of the table and its partitions. A rewrite changes it. */
+  readonly files: ReadonlyMap<number, number>;
+}
+
 /**
- * The names under which the topic's rows have the value of a column in the stream. There are none if its type has
- * changed, or its name was another column's. `number` is from today's catalog, which may be ahead of the stream.
+ * The names under which the topic's rows have the value of a column in the stream. There are none if the value
+ * may have changed without a record: the table has been rewritten, or the column has another type or another's name.
  */
 export function earlierNamesOf(
   facts: readonly string[],
   { name, typeOid }: Omit<ColumnFact, "number">,
-  number: number | undefined,
+  { files, numbers }: Layout,
 ): string[] {
+  for (const fact of facts) {
+    const [, oid, file] = /^file (\d+) (\d+)/.exec(fact) ?? [];
+    if (file !== undefined && (files.get(+oid!) ?? +file) !== +file) return [];
+  }
+  const number = numbers.get(name);
   const stored = facts.flatMap((fact): ColumnFact[] => {
     const parts = /^column (\d+) (\d+) (.*)/s.exec(fact);
     return parts ? [{ number: +parts[1]!, typeOid: +parts[2]!, name: parts[3]! }] : [];

@@ -1,7 +1,8 @@
 /** Records go only when someone means it, on virtual time. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Admin, Producer, QueueAdmin } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
+import { SimDisk } from "../../src/simulation/world/disk/sim-disk.ts";
 
 const DAY_MS = 86_400_000;
 const topic = "orders";
@@ -209,9 +210,17 @@ test("imported jobs are young, for compaction and for the queue's report", async
 
 test.each([
   ["a group has not read it", 1, {}, true],
+  ["the disks are six sevenths full", 1, {}, true],
   ["the group has read it", 2, {}, false],
   ["its retention was set", 1, { "delete.retention.ms": DAY_MS }, false],
-])("a tombstone after 4 weeks, if %s", async (_, offset, configs, stays) => {
+])("a tombstone after 4 weeks, if %s", async (when, offset, configs, stays) => {
+  if (when.includes("disks")) {
+    const free = vi.spyOn(SimDisk.prototype, "freeBytes", "get");
+    free.mockImplementation(function (this: SimDisk) {
+      return Math.floor(this.totalBytes / 7);
+    });
+    onTestFinished(() => free.mockRestore());
+  }
   await withTopic(
     { ...COMPACT, "min.cleanable.dirty.ratio": 0, "segment.ms": DAY_MS, ...configs },
     async (sim) => {

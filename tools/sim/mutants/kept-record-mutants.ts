@@ -110,6 +110,14 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: KEPT_TEST,
   },
   {
+    name: "full-disk-ends-the-hold-on-tombstones",
+    file: "src/server/queues/monitor/retention-holds.ts",
+    find: "return this.#isUnread(replica, endOffset, TOMBSTONE_RETENTION)",
+    replace:
+      "return this.held.hasSpare(replica) && this.#isUnread(replica, endOffset, TOMBSTONE_RETENTION)",
+    test: KEPT_TEST,
+  },
+  {
     name: "own-topics-stay-small",
     file: "src/core/metadata/decide/repair/grow-own-topics.ts",
     find: "if (properties.has(key)) continue;",

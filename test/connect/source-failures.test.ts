@@ -223,6 +223,16 @@ it("keeps the spellings of one number in one partition", async () => {
     '{"id":"1.0"} null',
     '{"id":"1.00"} {"id":"1.00"}',
   ]);
+  // The snapshot's tombstone follows an update of the new spelling, so the row must follow once more.
+  await test.sql(
+    "ALTER TABLE items ALTER id TYPE numeric USING trim_scale(id); UPDATE items SET id = id",
+  );
+  await test.untilLines(run, "items", 6);
+  expect((await test.lines("items")).slice(3)).toEqual([
+    '{"id":"1"} {"id":"1"}',
+    '{"id":"1.00"} null',
+    '{"id":"1"} {"id":"1"}',
+  ]);
 });
 
 it.each([

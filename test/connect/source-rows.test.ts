@@ -147,7 +147,7 @@ it.each(["DEFAULT", "FULL"])(
   },
 );
 
-it("takes an omitted value from a renamed column, and never from a retyped, replaced or rewritten one", async () => {
+it("takes no omitted value from the topic between a migration and its snapshot", async () => {
   const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text); INSERT INTO docs VALUES (1, 0, '"' || ${LARGE} || '"')`;
   const test = await sourceCase(world, schema, { tables: ["docs"] });
   const run = await test.follow();
@@ -168,12 +168,53 @@ it("takes an omitted value from a renamed column, and never from a retyped, repl
   const [{ doc }] = await test.sql("SELECT doc FROM docs");
   expect((await test.records("docs")).map(({ value }) => JSON.parse(`${value}`))).toEqual([
     { id: 1, n: 0, body },
-    { id: 1, n: 1, doc: body },
     { id: 1, n: 2, doc: body },
     { id: 1, n: 4, doc: JSON.parse(body) },
     { id: 1, n: 6, doc: JSON.parse(doc.slice(3)) },
     { id: 1, n: 8, doc },
   ]);
+});
+
+it("takes an omitted value after a new column, and not after a partition was swapped", async () => {
+  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text) PARTITION BY LIST (id);
+    CREATE TABLE one PARTITION OF docs DEFAULT; INSERT INTO docs VALUES (1, 0, 'old' || ${LARGE})`;
+  const test = await sourceCase(world, schema, { tables: ["docs"] });
+  const run = await test.follow();
+  await test.sql("ALTER TABLE docs ADD more int; UPDATE docs SET n = 1; UPDATE docs SET n = 2");
+  await test.untilLines(run, "docs", 3);
+  await test.sql(`CREATE TABLE two (LIKE docs); INSERT INTO two VALUES (1, 3, 'new' || ${LARGE});
+    ALTER TABLE docs DETACH PARTITION one; ALTER TABLE docs ATTACH PARTITION two DEFAULT; UPDATE docs SET n = 4`);
+  await test.untilLines(run, "docs", 4);
+  const rows = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
+  expect(rows.map(({ body, n }) => body.slice(0, 3) + n)).toEqual(["old0", "old1", "old2", "new4"]);
+});
+
+it("follows migrations that are undone at once", async () => {
+  const added = "CREATE TABLE $t_2 PARTITION OF $t FOR VALUES IN (2); INSERT INTO $t VALUES (2);";
+  const migrations = {
+    again: "ALTER TABLE $t ADD x int; UPDATE $t SET x = 1; ALTER TABLE $t DROP x, ADD x int;",
+    renamed: "ALTER TABLE $t RENAME a TO b; UPDATE $t SET b = 'y'; ALTER TABLE $t RENAME b TO a;",
+    label: `ALTER TYPE $t_kind RENAME VALUE 'new' TO 'open'; UPDATE $t SET a = 'y';
+      ALTER TYPE $t_kind RENAME VALUE 'open' TO 'new';`,
+    dropped: `${added} DROP TABLE $t_2;`,
+    emptied: `${added} COMMIT; TRUNCATE $t_2;`,
+  };
+  const tables = Object.keys(migrations);
+  const schema = `CREATE TYPE $t_kind AS ENUM ('new');
+    CREATE TABLE $t (id int PRIMARY KEY, a text, kind $t_kind) PARTITION BY LIST (id);
+    CREATE TABLE $t_1 PARTITION OF $t FOR VALUES IN (1); INSERT INTO $t VALUES (1, 'x', 'new');`;
+  const schemas = tables.map((table) => schema.replaceAll("$t", table));
+  const test = await sourceCase(world, schemas.join(""), { tables });
+  await (await test.follow()).stop();
+  for (const [table, sql] of Object.entries(migrations))
+    await test.sql(sql.replaceAll("$t", table));
+  const run = test.start();
+  for (const table of tables) {
+    await run.until(`a snapshot of ${table}`, () =>
+      run.stderr.includes(`public.${table} has read`),
+    );
+    await test.untilEqual(run, table);
+  }
 });
 
 it("writes a row above a megabyte, and stops at one above the limit until its column is left out", async () => {
@@ -233,8 +274,12 @@ it("follows migrations that change rows without logging them, and skips no chang
     '{"id":2} {"id":2,"cents":200,"mood":"fine","r":7}',
   ]);
   await run.stop();
-  await test.sql("ALTER TABLE items ADD note text; ALTER TYPE mood ADD VALUE 'sad'");
-  expect((await test.follow()).stderr).not.toContain("snapshot");
+  await test.sql("ALTER TABLE items ADD note text");
+  const later = await test.follow();
+  expect(later.stderr).not.toContain("snapshot");
+  // The new value may have had another name meanwhile.
+  await test.sql("ALTER TYPE mood ADD VALUE 'sad'");
+  await later.until("a snapshot", () => later.stderr.includes("has read"));
 });
 
 it("writes a row again whose type has changed, although its JSON has not", async () => {

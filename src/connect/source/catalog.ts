@@ -4,7 +4,6 @@ import { type Client, escapeLiteral } from "pg";
 import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
 import { looseColumnsSql } from "../postgres/loose-keys.ts";
-import type { Layout } from "./core/facts.ts";
 import { type Column, parseLsn } from "./core/pgoutput.ts";
 import type { Server } from "./core/position.ts";
 import { keyFormOf, type TypedColumn } from "./row-shape.ts";
@@ -21,6 +20,7 @@ export interface CatalogTable extends TableName {
   readonly keyForm: string;
   readonly isKeyDeferrable: boolean;
   readonly hasLooseKey: boolean;
+  readonly droppedColumnsCount: number;
   readonly columns: readonly CatalogColumn[];
   /** The table and its partitions at any depth. */
   readonly parts: readonly Part[];
@@ -41,6 +41,7 @@ export interface Part extends TableName {
   readonly kind: string;
   /** Changes with each rewrite, and with each ATTACH. */
   readonly file: string;
+  /** Whether it has never had rows, as far as its file shows. TRUNCATE gives it another file. */
   readonly isEmptyPartition: boolean;
   readonly isLogged: boolean;
   /** `d` for the primary key, `f` for the full row. */
@@ -60,17 +61,18 @@ SELECT json_build_object(
     JOIN pg_attribute ON attrelid = c.oid AND attnum = number ORDER BY place),
   'isKeyDeferrable', coalesce(k.condeferrable, false),
   'hasLooseKey', ${looseColumnsSql("i.indrelid = c.oid AND i.indisprimary")} <> '{}',
+  'droppedColumnsCount', (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attisdropped),
   'ancestors', ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid),
   'columns', ARRAY(SELECT json_build_object(
       'name', a.attname, 'number', a.attnum, 'typeOid', a.atttypid::int8, 'typeModifier', a.atttypmod,
       'generated', a.attgenerated,
       'hasMissing', EXISTS (SELECT FROM pg_attribute m WHERE m.attrelid = ANY (tree.oids) AND m.attname = a.attname AND m.atthasmissing),
-      'labels', ARRAY(SELECT e.oid || ' ' || e.enumlabel FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid))
+      'labels', ARRAY(SELECT e.oid || ' ' || e.xmin || ' ' || e.enumlabel FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid))
     FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum),
   'parts', ARRAY(SELECT json_build_object(
       'oid', p.oid::int8, 'schema', s.nspname, 'name', p.relname, 'kind', p.relkind,
       'file', concat(p.relfilenode, ' ', (SELECT min(i.xmin::text) FROM pg_inherits i WHERE i.inhrelid = p.oid)),
-      'isEmptyPartition', CASE WHEN p.oid <> c.oid THEN pg_relation_size(p.oid) = 0 ELSE false END,
+      'isEmptyPartition', CASE WHEN p.oid <> c.oid THEN p.relfilenode IN (0, p.oid) AND pg_relation_size(p.oid) = 0 ELSE false END,
       'isLogged', p.relpersistence = 'p', 'identity', p.relreplident, 'hasLargeValues', p.reltoastrelid <> 0,
       'estimatedRows', p.reltuples::int8)
     FROM pg_class p JOIN pg_namespace s ON s.oid = p.relnamespace WHERE p.oid = ANY (tree.oids))
@@ -105,14 +107,6 @@ export async function readTables(
 export async function untilVisible(client: Client, xid: number): Promise<void> {
   const isHeld = `SELECT FROM pg_locks WHERE transactionid = '${xid}'`;
   while ((await client.query(isHeld)).rowCount !== 0) await sleep(10);
-}
-
-export async function readLayout(client: Client, oid: number): Promise<Layout> {
-  const { rows } = await client.query(`SELECT
-    ARRAY(SELECT json_build_array(attname, attnum) FROM pg_attribute WHERE attrelid = ${oid}) AS numbers,
-    ARRAY(SELECT json_build_array(oid::int8, relfilenode::int8) FROM pg_class
-      WHERE oid = ANY (${oid}::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(${oid})))) AS files`);
-  return { numbers: new Map(rows[0].numbers), files: new Map(rows[0].files) };
 }
 
 export interface Publication {

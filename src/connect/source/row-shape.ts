@@ -8,8 +8,6 @@ export interface TypedColumn {
   readonly name: string;
   readonly type: string;
   readonly typeModifier: number;
-  /** The names under which a row in the topic may have this column's value. Default: none. */
-  readonly earlierNames?: readonly string[];
 }
 
 /**
@@ -100,7 +98,7 @@ function print(fields: readonly Field[], tuple: Tuple, earlier?: string): string
     let value: string | undefined;
     if (text === UNCHANGED) {
       earlierParts ??= partsOf(earlier ?? "{}");
-      for (const name of field.earlierNames ?? []) value ??= memberOf(earlierParts, name);
+      value = memberOf(earlierParts, field.name);
       if (value === undefined) return undefined;
     } else value = text === null ? "null" : field.toJson(text);
     json += field.label + value;

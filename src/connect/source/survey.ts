@@ -11,7 +11,7 @@ import {
   readServer,
   readTables,
 } from "./catalog.ts";
-import { columnFact, type Facts, type TableState } from "./core/facts.ts";
+import { type Facts, fieldFacts, partFact, type TableState } from "./core/facts.ts";
 import { whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import {
@@ -160,12 +160,17 @@ export function factsOf(
   add(`topic ${topic?.id} ${topic?.rewindEpoch ?? 0} ${lossEpoch} ${format}`);
   add(`partitions ${topic?.partitions.length}`);
   add(`key ${table.keyForm}`);
-  for (const column of copiedColumns(wanted, table, server.version)) {
-    add(columnFact(column), !column.hasMissing && wanted.columns === undefined);
-    for (const label of column.labels) add(`label ${label}`, true);
+  const columns = copiedColumns(wanted, table, server.version);
+  for (const { hasMissing, labels, name, number, typeOid } of columns) {
+    add(`column ${number} ${typeOid} ${name}`, !hasMissing && wanted.columns === undefined);
+    for (const label of labels) add(`label ${label}`);
   }
+  for (const fact of fieldFacts(columns)) add(fact, true);
   if (wanted.columns !== undefined) add("some columns");
-  for (const { file, isEmptyPartition, oid } of table.parts)
+  else if (table.droppedColumnsCount > 0) add(`dropped ${table.droppedColumnsCount}`);
+  for (const { file, isEmptyPartition, oid } of table.parts) {
     add(`file ${oid} ${file}`, isEmptyPartition);
+    add(partFact(oid), true);
+  }
   return facts;
 }

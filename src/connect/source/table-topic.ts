@@ -25,6 +25,12 @@ export type Pause = () => Promise<void>;
 /** What is kept of a row. */
 type Form = (row: string, headers: readonly { readonly value: Buffer | string | null }[]) => string;
 
+interface SnapshotRows {
+  readonly shape: RowShape;
+  readonly batches: () => AsyncIterable<Tuple[]>;
+  readonly hasLooseKey: boolean;
+}
+
 export interface TableTopicOptions {
   readonly context: Context;
   readonly writer: Writer;
@@ -59,8 +65,16 @@ export class TableTopic implements Disposable {
     this.#kept = await this.#read((row) => row);
   }
 
-  /** Returns false, and writes nothing, if a value is not known. */
-  change(shape: RowShape, { after, before, kind }: RowChange, origin: Origin): boolean {
+  /**
+   * Returns false, and writes nothing, if a value is not known. An omitted value comes from the topic
+   * only if it `isCurrent`, which means that the table needs no snapshot.
+   */
+  change(
+    shape: RowShape,
+    { after, before, kind }: RowChange,
+    origin: Origin,
+    isCurrent: boolean,
+  ): boolean {
     const oldKey = before && shape.key(before);
     const oldRow = this.#options.format === "debezium" && before ? shape.row(before) : undefined;
     if (after === undefined) {
@@ -71,7 +85,8 @@ export class TableTopic implements Disposable {
     for (let at = 0; before !== undefined && at < after.length; at++)
       if (after[at] === UNCHANGED) after[at] = before[at] ?? UNCHANGED;
     const key = shape.key(after);
-    const row = shape.row(after) ?? shape.row(after, this.#kept?.get(oldKey ?? key));
+    const row =
+      shape.row(after) ?? shape.row(after, isCurrent ? this.#kept?.get(oldKey ?? key) : undefined);
     if (row === undefined) return false;
     const isMoved = oldKey !== undefined && oldKey !== key;
     if (isMoved) this.#delete(oldKey, oldRow, origin);
@@ -91,17 +106,26 @@ export class TableTopic implements Disposable {
    * that was interrupted therefore repeats nothing, and TRUNCATE is a snapshot without rows. The topic
    * must have all earlier changes, and none of its records may wait for a commit.
    */
-  async replace(
-    rows: { readonly shape: RowShape; readonly batches: AsyncIterable<Tuple[]> } | undefined,
-    origin: Origin,
-    pause: Pause,
-  ): Promise<void> {
+  async replace(rows: SnapshotRows | undefined, origin: Origin, pause: Pause): Promise<void> {
     // A new type can leave the JSON as it is, and a sink must still get the row.
     const digest: Form = (row, headers) =>
       hash("sha256", `${row}${headers.map(({ value }) => value)}`, "base64");
     using stored = await this.#read(digest);
+    const deleteRest = async (): Promise<void> => {
+      for (const keys of stored.pages()) {
+        for (const key of keys) this.#delete(key, key, origin);
+        await pause();
+      }
+    };
     const isEmpty = stored.pages().next().done;
-    for await (const tuples of rows?.batches ?? []) {
+    // A tombstone may spell a living row's key differently, so the tombstones come first, and then every row.
+    const isRewritten = !isEmpty && rows?.hasLooseKey === true;
+    if (isRewritten) {
+      for await (const tuples of rows.batches())
+        for (const tuple of tuples) stored.set(rows.shape.key(tuple), undefined);
+      await deleteRest();
+    }
+    for await (const tuples of rows?.batches() ?? []) {
       const { shape } = rows!;
       for (const tuple of tuples) {
         const key = shape.key(tuple);
@@ -114,10 +138,7 @@ export class TableTopic implements Disposable {
       }
       await pause();
     }
-    for (const keys of stored.pages()) {
-      for (const key of keys) this.#delete(key, key, origin);
-      await pause();
-    }
+    if (!isRewritten) await deleteRest();
   }
 
   [Symbol.dispose](): void {

@@ -2,8 +2,8 @@
 import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, readLayout, TypeNames, untilVisible } from "./catalog.ts";
-import { earlierNamesOf, type Layout } from "./core/facts.ts";
+import { type CatalogServer, TypeNames, untilVisible } from "./catalog.ts";
+import { fieldFacts, judgeFacts, partFact } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -11,7 +11,7 @@ import { copiedColumns } from "./requirements.ts";
 import { keyFormOf, RowShape, type TypedColumn } from "./row-shape.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
-import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey } from "./survey.ts";
+import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey, survey } from "./survey.ts";
 import { type Origin, type Pause, TableTopic } from "./table-topic.ts";
 import type { Writer } from "./writer.ts";
 
@@ -29,20 +29,18 @@ export interface TablesOptions {
 /** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
 type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
 
-/** A table's columns as the stream has them. */
-type Described = { readonly columns: readonly (TypedColumn & Column)[]; readonly layout: Layout };
-
-/** No table has this fact, so it causes a snapshot. The others stay, because they describe the topic's rows. */
-const INCOMPLETE = "incomplete";
-
 export class Tables implements Disposable {
   readonly writer: Writer;
   readonly #options: TablesOptions;
   readonly #types: TypeNames;
   readonly #topics = new Map<WantedTable, TableTopic>();
   readonly #outbox: Outbox | undefined;
-  readonly #described = new Map<number, Described>();
+  readonly #columns = new Map<number, readonly TypedColumn[]>();
   readonly #routes = new Map<number, Route>();
+  /** The tables with updates that are left to a snapshot. */
+  readonly #merged = new Set<WantedTable>();
+  /** The table that the stream described last. Its partition's description follows it. */
+  #described: WantedTable | undefined;
 
   constructor(options: TablesOptions) {
     const { client, context, server, settings, state, writer } = options;
@@ -94,13 +92,25 @@ export class Tables implements Disposable {
 
   /** The transaction `xid` may have changed the columns. */
   async describe(oid: number, columns: readonly Column[], xid: number): Promise<void> {
-    await untilVisible(this.#options.client, xid);
-    const typed = await this.#types.of(columns);
-    this.#described.set(oid, {
-      columns: columns.map((column, at) => ({ ...column, ...typed[at]! })),
-      layout: await readLayout(this.#options.client, oid),
-    });
+    const { client, context, settings, state } = this.#options;
+    await untilVisible(client, xid);
+    this.#columns.set(oid, await this.#types.of(columns));
     this.#routes.delete(oid);
+    const own = settings.tables.find((each) => state.get(keyOf(each))?.oid === oid);
+    const wanted = own ?? this.#described;
+    this.#described = own;
+    const stored = wanted?.topic && state.get(keyOf(wanted));
+    if (!stored || stored.facts.length === 0) return;
+    const copied = columns.filter(({ name }) => wanted.columns?.includes(name) ?? true);
+    let facts = [...new Set([...stored.facts, ...(own ? fieldFacts(copied) : [partFact(oid)])])];
+    // The topic's large values must not be used after a migration that the regular survey has not seen yet.
+    if (this.#topics.get(wanted)!.keepsRows) {
+      const found = await survey(settings, client, context);
+      const table = found.tables.get(quoteTable(wanted));
+      const now = table && factsOf(settings, wanted, table, found);
+      if (!now || judgeFacts({ ...stored, facts }, now) === "stale") facts = [];
+    }
+    if (facts.length !== stored.facts.length) state.set(keyOf(wanted), { ...stored, facts });
   }
 
   change(change: RowChange, origin: Origin): void {
@@ -111,7 +121,10 @@ export class Tables implements Disposable {
     if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
-    } else if (!topic.change(shape, change, origin)) this.#lacksValue(wanted, topic);
+    } else {
+      const isCurrent = this.#options.state.get(keyOf(wanted))!.facts.length > 0;
+      if (!topic.change(shape, change, origin, isCurrent)) this.#lacksValue(wanted, topic);
+    }
   }
 
   async truncate(oids: readonly number[], origin: Origin, pause: Pause): Promise<void> {
@@ -129,17 +142,16 @@ export class Tables implements Disposable {
   }
 
   /** The topics must have exactly the changes before the snapshot. A table that has been replaced since is left for the next one. */
-  async copy(wanted: WantedTable, snapshot: Snapshot, survey: Survey, pause: Pause): Promise<void> {
+  async copy(wanted: WantedTable, snapshot: Snapshot, found: Survey, pause: Pause): Promise<void> {
     const { context, settings, state } = this.#options;
     const claim = state.get(keyOf(wanted))!;
-    const surveyed = survey.tables.get(quoteTable(wanted))!;
+    const surveyed = found.tables.get(quoteTable(wanted))!;
     const table = await snapshot.lock(wanted);
     if (table === undefined || table.oid !== surveyed.oid || table.keyForm !== claim.keyForm)
       return;
     const { key, oid } = table;
-    const facts = [...factsOf(settings, wanted, table, survey).keys()];
-    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts };
-    const columns = copiedColumns(wanted, table, survey.server.version);
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [] };
+    const columns = copiedColumns(wanted, table, found.server.version);
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
     const estimate = leaves.reduce((sum, { estimatedRows }) => sum + estimatedRows, 0);
@@ -151,6 +163,7 @@ export class Tables implements Disposable {
     context.progress.snapshot = shown;
     const topic = this.#topics.get(wanted);
     async function* batches(): AsyncGenerator<Tuple[]> {
+      shown.rows = 0;
       for await (const tuples of snapshot.rows(table!, columns, topic ? "" : "ORDER BY id")) {
         yield tuples;
         shown.rows += tuples.length;
@@ -163,16 +176,17 @@ export class Tables implements Disposable {
       }
     } else {
       // From the first record on, the topic gets every change, also if the snapshot is interrupted.
-      const mixed = [...new Set([...claim.facts, ...facts, INCOMPLETE])];
-      state.set(keyOf(wanted), { ...stored, facts: mixed });
+      state.set(keyOf(wanted), stored);
       const shape = new RowShape(typed, { key, format: settings.format });
       await topic.replace(
-        { shape, batches: batches() },
+        { shape, batches, hasLooseKey: table.hasLooseKey },
         { timeMs: Date.now(), lsn: snapshot.lsn, xid: null },
         pause,
       );
     }
-    state.set(keyOf(wanted), stored);
+    const facts = [...factsOf(settings, wanted, table, found).keys()];
+    state.set(keyOf(wanted), { ...stored, facts });
+    this.#merged.delete(wanted);
     this.#routes.clear();
     context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
   }
@@ -190,12 +204,7 @@ export class Tables implements Disposable {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const described = this.#described.get(oid)!;
-      const columns = described.columns.map((column) => ({
-        ...column,
-        earlierNames: earlierNamesOf(stored.facts, column, described.layout),
-      }));
-      const shape = new RowShape(columns, {
+      const shape = new RowShape(this.#columns.get(oid)!, {
         key: stored.key,
         only: wanted.columns,
         format: settings.format,
@@ -218,12 +227,9 @@ export class Tables implements Disposable {
         `an update of ${name} omits a large value, so the connector has to read ${topic.topic} first. REPLICA IDENTITY FULL avoids that`,
       );
     }
-    // The row is not in the topic yet, or a migration may have changed the value.
-    const stored = state.get(keyOf(wanted))!;
-    if (stored.facts.length === 0 || stored.facts.includes(INCOMPLETE)) return;
-    context.log(
-      `an update of ${name} omits a large value that its topic lacks or that a migration may have changed; the next snapshot writes such rows`,
-    );
-    state.set(keyOf(wanted), { ...stored, facts: [...stored.facts, INCOMPLETE] });
+    if (!this.#merged.has(wanted))
+      context.log(`updates of ${name} omit large values, and are left to its next snapshot`);
+    this.#merged.add(wanted);
+    state.set(keyOf(wanted), { ...state.get(keyOf(wanted))!, facts: [] });
   }
 }

@@ -83,7 +83,7 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
     },
     encodeJson: (json, options) => failAs("INVALID_VALUE", () => codec().encodeJson(json, options)),
     decodeJson: (payload) => failAs("UNDECODABLE", () => codec().decodeJson(payload)),
-    scalarsOf: (payload) => codec().scalarsOf?.(payload),
+    fieldTypes: (payload) => codec().fieldTypes?.(payload),
   };
   models.set(parsed, model);
   return parsed;

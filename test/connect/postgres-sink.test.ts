@@ -143,8 +143,9 @@ describe("rows", () => {
   it("types Protobuf's fields by their schema", async () => {
     const { caughtUp, columns, send, sql, start, topic } = await newSink();
     const url = world.cluster.httpUrl;
-    const schema = `syntax = "proto3";
-      message T { int64 n = 1; uint64 big = 2; bytes raw = 3; float f = 4; uint32 u = 5; repeated int32 list = 6; }`;
+    const schema = `syntax = "proto3"; enum E { NONE = 0; }
+      message T { int64 n = 1; uint64 big = 2; bytes raw = 3; float f = 4; uint32 u = 5; repeated int32 list = 6;
+        E e = 7; }`;
     const serialize = protobufSerializer(new SchemaRegistry({ url }), {
       schema,
       autoRegisterSchemas: true,
@@ -156,6 +157,7 @@ describe("rows", () => {
       f: 0.1,
       u: 2 ** 32 - 1,
       list: [1],
+      e: 7,
     };
     for (const each of [full, {}]) await send([{ value: await serialize(each, { topic }) }]);
     await caughtUp(start(["--registry-url", url]));
@@ -166,10 +168,11 @@ describe("rows", () => {
       "f real",
       "u bigint",
       "list jsonb",
+      "e text",
     ]);
     expect((await sql("SELECT t::text AS row FROM t ORDER BY n")).map(({ row }) => row)).toEqual([
-      String.raw`(0,0,"\\x",0,0,[])`,
-      String.raw`(4611686018427387905,18446744073709551615,"\\x00ff",0.1,4294967295,[1])`,
+      String.raw`(0,0,"\\x",0,0,[],NONE)`,
+      String.raw`(4611686018427387905,18446744073709551615,"\\x00ff",0.1,4294967295,[1],7)`,
     ]);
   });
 

@@ -24,14 +24,15 @@ const bytea = (encoding: BufferEncoding): Column => ({
 
 /** A Timestamp stays text, because PostgreSQL and Parquet's readers would round its nanoseconds. */
 const PROTOBUF: readonly (readonly [RegExp, Column])[] = [
-  [/^(?:int|sint|sfixed)32/, { type: "int4" }],
-  [/^(?:uint|fixed)64/, { type: "numeric(20,0)" }],
-  [/\d$/, { type: "int8", respell: plainText }],
-  [/^float/, { type: "float4" }],
-  [/^double/, { type: "float8" }],
-  [/^bool/, { type: "bool" }],
-  [/^bytes/, bytea("base64")],
-  [/^string/, { type: "text" }],
+  [/^(?:int|sint|sfixed)32$/, { type: "int4" }],
+  [/^(?:uint|fixed)64$/, { type: "numeric(20,0)" }],
+  [/^(?:[su]?int|s?fixed)\d\d$/, { type: "int8", respell: plainText }],
+  [/^float$/, { type: "float4" }],
+  [/^double$/, { type: "float8" }],
+  [/^bool$/, { type: "bool" }],
+  [/^bytes$/, bytea("base64")],
+  [/^(?:string|enum|google\.protobuf\.(?:Timestamp|Duration|FieldMask))$/, { type: "text" }],
+  [/^/, { type: "jsonb" }],
 ];
 
 const PLAIN: Partial<Record<AvroType["kind"], string>> = {
@@ -60,15 +61,18 @@ const known = new WeakMap<object, SchemaColumns>();
 /** Undefined for JSON Schema, whose records are understood without it. */
 export function columnsOf(schema: ParsedSchema, payload: Uint8Array): SchemaColumns | undefined {
   if (schema.type === "JSON") return undefined;
-  const scalars = schema.scalarsOf?.(payload);
-  const id = scalars ?? schema;
-  if (!known.has(id)) known.set(id, scalars ? ofProtobuf(scalars) : ofAvro(schema));
+  const fields = schema.fieldTypes?.(payload);
+  const id = fields ?? schema;
+  if (!known.has(id)) known.set(id, fields ? ofProtobuf(fields) : ofAvro(schema));
   return known.get(id);
 }
 
-function ofProtobuf(scalars: ReadonlyMap<string, string>): SchemaColumns {
+function ofProtobuf(fields: ReadonlyMap<string, string>): SchemaColumns {
   return ofFields(
-    [...scalars].map(([name, scalar]) => [name, PROTOBUF.find(([form]) => form.test(scalar))![1]]),
+    [...fields].map(([name, type]) => {
+      const wrapped = /^google\.protobuf\.(\w+)Value$/.exec(type)?.[1]?.toLowerCase();
+      return [name, PROTOBUF.find(([form]) => form.test(wrapped ?? type))![1]];
+    }),
   );
 }
 

@@ -98,8 +98,11 @@ export interface SchemaCodec {
   encodeJson(json: string, options?: EncodeOptions): Uint8Array;
   /** Like `decode`, to compact JSON text that `encodeJson` accepts. */
   decodeJson(payload: Uint8Array): string;
-  /** Protobuf only: the type of each single scalar field in the payload's message, such as `sint64`. One message has one map. */
-  scalarsOf?(payload: Uint8Array): ReadonlyMap<string, string> | undefined;
+  /**
+   * Protobuf only: the type of each field in the payload's message. It is a scalar such as `sint64`, a message's
+   * full name, `enum`, `list` or `map`. One message always has the same map.
+   */
+  fieldTypes?(payload: Uint8Array): ReadonlyMap<string, string> | undefined;
 }
 
 export interface ParsedSchema extends SchemaCodec {

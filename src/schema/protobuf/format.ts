@@ -5,7 +5,7 @@ import { readMessageIndexes, varintsOfIndexes, writeMessageIndexes } from "../fr
 import { listed, parseJson, printJson } from "../json-text.ts";
 import { library } from "../library.ts";
 import { compareProtobuf } from "./compare.ts";
-import { type Layout, layoutOf } from "./layout.ts";
+import { type Layout, layoutOf, type Slot } from "./layout.ts";
 import type { ProtobufSchema } from "./model.ts";
 import { parseProtobuf } from "./parse.ts";
 import { findMessage, type IndexedMessage, messagesOf } from "./positions.ts";
@@ -66,7 +66,7 @@ export const PROTOBUF: Format<ProtobufSchema> = {
     // Records come in runs of one message.
     let lastWritten: { readonly name: string | undefined; readonly root: Root } | undefined;
     let lastRead: Root | undefined;
-    const scalars = new Map<IndexedMessage["type"], ReadonlyMap<string, string>>();
+    const fieldTypes = new Map<IndexedMessage["type"], ReadonlyMap<string, string>>();
 
     function encode(value: unknown, options: EncodeOptions = {}, start = 0): Uint8Array {
       // A message from Protobuf-ES's generated code names its own type.
@@ -105,19 +105,22 @@ export const PROTOBUF: Format<ProtobufSchema> = {
         const value = decode(payload, 0, "json");
         return bytes.includes(END_OF_MINUS_ZERO) ? printJson(value) : JSON.stringify(value);
       },
-      scalarsOf(payload) {
+      fieldTypes(payload) {
         const { type } = byIndexes.get(readMessageIndexes(payload).indexes.join())!;
-        if (!scalars.has(type)) {
-          const slots = layoutOf(type, registry).slots.filter(
-            ({ field }) => field.fieldKind === "scalar",
-          );
-          scalars.set(type, new Map(slots.map(({ key, scalar }) => [key, scalar])));
+        if (!fieldTypes.has(type)) {
+          const { slots } = layoutOf(type, registry);
+          fieldTypes.set(type, new Map(slots.map((slot) => [slot.key, typeNameOf(slot)])));
         }
-        return scalars.get(type);
+        return fieldTypes.get(type);
       },
     };
   },
 };
+
+function typeNameOf({ field, scalar, shape }: Slot): string {
+  if (shape !== "single") return shape;
+  return field.message?.typeName ?? (field.enum === undefined ? scalar : "enum");
+}
 
 function hasAt(bytes: Uint8Array, start: number, part: Uint8Array): boolean {
   for (let at = 0; at < part.length; at++) if (bytes[start + at] !== part[at]) return false;

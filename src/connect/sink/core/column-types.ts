@@ -15,7 +15,10 @@ export function widerType(left: string, right: string): string {
   if (left === right) return left;
   const [one, other] = [left, right].map((type) => type.replace(/\(.*\)/, "")) as [string, string];
   if (one === other) return one;
-  const ranks = [LADDER.indexOf(one), LADDER.indexOf(other)];
+  const floatsCount = [one, other].filter((type) => /^float\d$/.test(type)).length;
+  if (floatsCount === 2) return "float8";
+  // Only `numeric` holds every integer and every float.
+  const ranks = [one, other].map((type) => LADDER.indexOf(type.replace(/^float\d$/, "numeric")));
   return ranks.includes(-1) ? "text" : LADDER[Math.max(...ranks)]!;
 }
 

@@ -8,7 +8,9 @@ it.each([
   ["int8", "numeric(5,2)", "numeric"],
   ["timestamp(3)[]", "timestamp[]", "timestamp[]"],
   ["timestamp", "timestamptz", "text"],
-  ["int8", "float8", "text"],
+  ["int8", "float8", "numeric"],
+  ["float4", "float8", "float8"],
+  ["float4", "uuid", "text"],
 ])("widens %s and %s to %s", (left, right, wider) => {
   expect([widerType(left, right), widerType(right, left)]).toEqual([wider, wider]);
 });

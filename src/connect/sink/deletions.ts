@@ -4,7 +4,7 @@
  * records beyond the position, the sink stops.
  */
 import { EXCLUDED_GROUPS, isExcluded } from "../../core/config/hold-exclusions.ts";
-import { UNREAD_HOLD_MS } from "../../core/group/offsets/unread.ts";
+import { UNREAD_HOLD_MS } from "../../core/model/retention-hold.ts";
 import { type Context, stopped } from "../connector.ts";
 import type { Chunk, Lane, Target } from "./target.ts";
 

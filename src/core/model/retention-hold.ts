@@ -1,5 +1,8 @@
 import type { Offset } from "./ids.ts";
 
+/** How much longer than the default retention an unread record stays. */
+export const UNREAD_HOLD_MS: number = 30 * 86_400_000;
+
 /** A queue for which brokers keep a topic's unfinished records beyond its retention. */
 export interface RetentionHold {
   readonly topic: string;

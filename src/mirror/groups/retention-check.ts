@@ -1,12 +1,12 @@
 /** Asks both clusters what retention will take from the groups once the mirrors are promoted. */
 
 import { EXCLUDED_GROUPS, isExcluded } from "../../core/config/hold-exclusions.ts";
-import { UNREAD_HOLD_MS } from "../../core/group/offsets/unread.ts";
 import { isInheritedDefault } from "../../core/metadata/default-retention.ts";
 import { type DescribedMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
 import { isDefaultLetterTopic } from "../../core/model/dead-letters.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset, type PartitionIndex } from "../../core/model/ids.ts";
+import { UNREAD_HOLD_MS } from "../../core/model/retention-hold.ts";
 import type { Batch } from "../../core/record/batch.ts";
 import { type AppendTimes, appendedSince } from "../../core/replica/append-times.ts";
 import { startsWithLetter } from "../../server/backup/restore/oldest-letter.ts";

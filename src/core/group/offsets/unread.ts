@@ -6,12 +6,11 @@
 import { compareText } from "../../base/text.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
+import { UNREAD_HOLD_MS } from "../../model/retention-hold.ts";
 import type { GroupBeginning, RememberedTopic } from "./beginning.ts";
 import type { OffsetOwner } from "./offset-manager.ts";
 
 const DAY_MS = 86_400_000;
-/** How much longer than the default retention an unread record stays. */
-export const UNREAD_HOLD_MS = 30 * DAY_MS;
 /** The default retention plus the hold: a record that was written as the group stopped has then expired. */
 const AWAY_MS = 7 * DAY_MS + UNREAD_HOLD_MS;
 const REMEMBERED_TOPICS_COUNT = 1_000;

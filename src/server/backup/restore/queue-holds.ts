@@ -2,7 +2,6 @@
 
 import { retentionHoldOf } from "../../../core/config/group-config.ts";
 import { type ConfigSources, configNumber } from "../../../core/config/values.ts";
-import { UNREAD_HOLD_MS } from "../../../core/group/offsets/unread.ts";
 import { decodeKey, decodeOffsetValue } from "../../../core/group/offsets-topic/records.ts";
 import { longestDelayOf } from "../../../core/group/share/longest-delay.ts";
 import { decodeShareRecord } from "../../../core/group/share/records.ts";
@@ -13,6 +12,7 @@ import { configResource, mayHold } from "../../../core/metadata/image-configs.ts
 import type { Offset, TopicId, TopicPartition } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import { UNREAD_HOLD_MS } from "../../../core/model/retention-hold.ts";
 import { letterTopicsOf } from "../../../core/queue/letter-topics.ts";
 import type { Configured } from "./configure-topics.ts";
 import { checkLayout } from "./layout.ts";

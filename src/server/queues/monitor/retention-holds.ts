@@ -3,7 +3,6 @@
  * so every broker asks the coordinators.
  */
 
-import { UNREAD_HOLD_MS } from "../../../core/group/offsets/unread.ts";
 import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of.ts";
 import {
   hasDefaultRetention,
@@ -17,6 +16,7 @@ import { type BrokerId, NONE, type Offset, type PartitionIndex } from "../../../
 import { internalTopic, OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { RetentionHold } from "../../../core/model/retention-hold.ts";
+import { UNREAD_HOLD_MS } from "../../../core/model/retention-hold.ts";
 import {
   awaitsQueues,
   describeHolds,

@@ -83,7 +83,14 @@ it.each(["parquet", "jsonl"])(
     ]);
     const position = readFileSync(join(directory, "lake", positions[0]!), "utf8");
     const families = format === "jsonl" ? [] : expect.arrayContaining([["_offset", "exact"]]);
-    expect(JSON.parse(position)).toEqual({ version: 1, format, origin, offset: 4, families });
+    expect(JSON.parse(position)).toEqual({
+      version: 1,
+      currentMs: expect.any(Number),
+      format,
+      origin,
+      offset: 4,
+      families,
+    });
   },
 );
 

@@ -189,6 +189,39 @@ it("takes an omitted value after a new column, and not after a partition was swa
   expect(rows.map(({ body, n }) => body.slice(0, 3) + n)).toEqual(["old0", "old1", "old2", "new4"]);
 });
 
+it("skips no update with an omitted value for additions, another table's removal or a repeat", async () => {
+  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text, gone int) PARTITION BY LIST (id);
+    CREATE TABLE one PARTITION OF docs FOR VALUES IN (1); INSERT INTO docs VALUES (1, 0, ${LARGE});
+    CREATE TABLE old (id int PRIMARY KEY)`;
+  const test = await sourceCase(world, schema, { tables: ["docs", "old"] });
+  await (await test.follow()).stop();
+  await test.sql(`UPDATE docs SET n = 1; INSERT INTO old VALUES (1); UPDATE docs SET n = 2;
+    CREATE TYPE kind AS ENUM ('a'); ALTER TABLE docs ADD kind kind; UPDATE docs SET n = 3;
+    CREATE TABLE two PARTITION OF docs FOR VALUES IN (2); INSERT INTO docs VALUES (2, -1); UPDATE docs SET n = 4 WHERE id = 1;
+    COMMIT; ALTER PUBLICATION ${test.slot} DROP TABLE old`);
+  test.describe({ tables: ["docs"] });
+  const run = await test.follow();
+  const numbers = async () =>
+    (await test.records("docs"))
+      .map(({ value }) => JSON.parse(`${value}`).n)
+      .filter((n, at, all) => n >= 0 && all.indexOf(n) === at);
+  await test.sql("ALTER TABLE docs DROP gone");
+  await run.until("a snapshot", () => run.stderr.split("following the changes").length > 2);
+  await world.postgres.stop("SIGKILL");
+  await world.postgres.start();
+  await test.sql("UPDATE docs SET n = 5 WHERE id = 1; UPDATE docs SET n = 6 WHERE id = 1");
+  await run.until("the last update", async () => (await numbers()).includes(6));
+  expect(await numbers()).toEqual([0, 1, 2, 3, 4, 5, 6]);
+});
+
+it("copies a column that ceases to be generated", async () => {
+  const schema = `CREATE TABLE items (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED); INSERT INTO items VALUES (1)`;
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  const run = await test.follow();
+  await test.sql("ALTER TABLE items ALTER twice DROP EXPRESSION");
+  await test.untilEqual(run, "items");
+});
+
 it("follows migrations that are undone at once", async () => {
   const added = "CREATE TABLE $t_2 PARTITION OF $t FOR VALUES IN (2); INSERT INTO $t VALUES (2);";
   const migrations = {

@@ -50,7 +50,7 @@ export interface Part extends TableName {
   readonly estimatedRows: number;
 }
 
-const TABLES = (names: string): string => `
+const TABLES = (names: string, takesNoLock: boolean): string => `
 SELECT json_build_object(
   'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'kind', c.relkind,
   'isOwner', pg_has_role(c.relowner, 'USAGE'),
@@ -67,12 +67,12 @@ SELECT json_build_object(
       'name', a.attname, 'number', a.attnum, 'typeOid', a.atttypid::int8, 'typeModifier', a.atttypmod,
       'generated', a.attgenerated,
       'hasMissing', EXISTS (SELECT FROM pg_attribute m WHERE m.attrelid = ANY (tree.oids) AND m.attname = a.attname AND m.atthasmissing),
-      'labels', ARRAY(SELECT e.oid || ' ' || e.xmin || ' ' || e.enumlabel FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid))
+      'labels', ARRAY(SELECT e.oid || ' ' || e.xmin || ' ' || e.enumlabel FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid ORDER BY e.oid))
     FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum),
   'parts', ARRAY(SELECT json_build_object(
       'oid', p.oid::int8, 'schema', s.nspname, 'name', p.relname, 'kind', p.relkind,
       'file', concat(p.relfilenode, ' ', (SELECT min(i.xmin::text) FROM pg_inherits i WHERE i.inhrelid = p.oid)),
-      'isEmptyPartition', CASE WHEN p.oid <> c.oid THEN p.relfilenode IN (0, p.oid) AND pg_relation_size(p.oid) = 0 ELSE false END,
+      'isEmptyPartition', CASE WHEN p.oid <> c.oid AND ${!takesNoLock} THEN p.relfilenode IN (0, p.oid) AND pg_relation_size(p.oid) = 0 ELSE false END,
       'isLogged', p.relpersistence = 'p', 'identity', p.relreplident, 'hasLargeValues', p.reltoastrelid <> 0,
       'estimatedRows', p.reltuples::int8)
     FROM pg_class p JOIN pg_namespace s ON s.oid = p.relnamespace WHERE p.oid = ANY (tree.oids))
@@ -85,15 +85,18 @@ CROSS JOIN LATERAL (
   SELECT array_agg(oid) AS oids FROM below) tree
 WHERE (n.nspname, c.relname) IN (${names})`;
 
-/** By `quoteTable`. A table that does not exist is left out. */
+/** By `quoteTable`. A table that does not exist is left out. With `takesNoLock`, no partition counts as empty. */
 export async function readTables(
   client: Client,
   tables: readonly TableName[],
+  { takesNoLock = false } = {},
 ): Promise<Map<string, CatalogTable>> {
   const names = tables.map(
     ({ name, schema }) => `(${escapeLiteral(schema)}, ${escapeLiteral(name)})`,
   );
-  const { rows } = await client.query<{ found: CatalogTable }>(TABLES(names.join(", ")));
+  const { rows } = await client.query<{ found: CatalogTable }>(
+    TABLES(names.join(", "), takesNoLock),
+  );
   const types = new TypeNames(client);
   const byName = new Map<string, CatalogTable>();
   for (const { found } of rows) {

@@ -5,7 +5,7 @@ import { type LastTransaction, type Position, Repeats } from "./core/position.ts
 import type { Replication } from "./replication.ts";
 import type { SourceState } from "./state.ts";
 import type { Origin } from "./table-topic.ts";
-import type { Tables } from "./tables.ts";
+import type { Description, Tables } from "./tables.ts";
 
 /** A transaction whose records take more is committed in parts. */
 export const ATOMIC_BYTES: number = 32 * 2 ** 20;
@@ -47,6 +47,9 @@ export class Changes {
   #lastCommitAt = -1;
   #open: OpenTransaction | undefined;
   #committedMs = 0;
+  /** Each waits for a change that is no repeat, because a repeat may be from before the last snapshot. */
+  readonly #descriptions = new Map<number, Description>();
+  #previous: Message | undefined;
 
   constructor(options: ChangesOptions, position: Position) {
     this.#options = options;
@@ -72,12 +75,21 @@ export class Changes {
         break;
       }
       this.#at++;
+      const previous = this.#previous;
+      if (message.kind !== "keepalive") this.#previous = message;
       switch (message.kind) {
         case "begin":
           this.#begin(message);
           break;
         case "relation":
-          await tables.describe(message.oid, message.columns, this.#open!.begin.xid);
+          // A partition's description follows its table's.
+          if (previous?.kind === "relation" && !tables.has(message.oid))
+            this.#descriptions.get(previous.oid)?.partitions.push(message.oid);
+          this.#descriptions.set(message.oid, {
+            columns: message.columns,
+            partitions: [],
+            xid: this.#open!.begin.xid,
+          });
           break;
         case "commit":
           // All that arrived during the last commit shares the next one.
@@ -87,9 +99,11 @@ export class Changes {
           if (await this.#keepalive(message, untilLsn)) return await this.commit();
           break;
         case "truncate":
+          for (const oid of message.oids) await this.#describe(oid);
           await this.#truncate(message.oids, message.lsn);
           break;
         default:
+          if (this.#descriptions.has(message.oid)) await this.#describe(message.oid);
           if (this.#change(message)) await this.commit();
       }
     }
@@ -113,6 +127,16 @@ export class Changes {
     this.#committedMs = performance.now();
     if (this.#last !== null)
       this.currentAtMs = Math.max(this.currentAtMs, unixMsOf(this.#last.timeUs));
+  }
+
+  async #describe(oid: number): Promise<void> {
+    const description = this.#descriptions.get(oid);
+    if (description === undefined) return;
+    if (this.#open!.changesCount < this.#open!.writtenCount) description.partitions.length = 0;
+    else {
+      this.#descriptions.delete(oid);
+      await this.#options.tables.describe(oid, description);
+    }
   }
 
   #begin(begin: Begin): void {

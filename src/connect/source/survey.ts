@@ -51,6 +51,7 @@ export async function survey(
   settings: SourceSettings,
   client: Client,
   { admin }: Context,
+  options?: { readonly takesNoLock: boolean },
 ): Promise<Survey> {
   const server = await readServer(client, settings.slot);
   const findings = serverFindings(server);
@@ -59,7 +60,7 @@ export async function survey(
   });
   if (server.version < OLDEST_VERSION)
     return { server, publication: undefined, tables: new Map(), topics, findings, sql: undefined };
-  const tables = await readTables(client, settings.tables);
+  const tables = await readTables(client, settings.tables, options);
   const publication = await readPublication(client, settings.slot);
   for (const wanted of settings.tables) {
     const table = tables.get(quoteTable(wanted));
@@ -163,8 +164,11 @@ export function factsOf(
   const columns = copiedColumns(wanted, table, server.version);
   for (const { hasMissing, labels, name, number, typeOid } of columns) {
     add(`column ${number} ${typeOid} ${name}`, !hasMissing && wanted.columns === undefined);
-    for (const label of labels) add(`label ${label}`);
+    if (labels.length > 0) add(`labels ${number} ${labels}`, true);
   }
+  // One that ceases to be generated has values that the topic lacks.
+  for (const column of wanted.columns === undefined ? table.columns : [])
+    if (!columns.includes(column)) add(`left out ${column.number}`, true);
   for (const fact of fieldFacts(columns)) add(fact, true);
   if (wanted.columns !== undefined) add("some columns");
   else if (table.droppedColumnsCount > 0) add(`dropped ${table.droppedColumnsCount}`);

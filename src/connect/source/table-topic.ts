@@ -67,7 +67,7 @@ export class TableTopic implements Disposable {
 
   /**
    * Returns false, and writes nothing, if a value is not known. An omitted value comes from the topic
-   * only if it `isCurrent`, which means that the table needs no snapshot.
+   * only if it `isCurrent`, which means that the table's stored facts hold.
    */
   change(
     shape: RowShape,

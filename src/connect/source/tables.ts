@@ -3,7 +3,7 @@ import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, TypeNames, untilVisible } from "./catalog.ts";
-import { fieldFacts, judgeFacts, partFact } from "./core/facts.ts";
+import { fieldFacts, partFact } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -26,6 +26,14 @@ export interface TablesOptions {
   readonly keptTopics: Set<string>;
 }
 
+/** What the stream has said of a table since its last change. */
+export interface Description {
+  readonly columns: readonly Column[];
+  readonly partitions: number[];
+  /** The transaction that may have changed the columns. */
+  readonly xid: number;
+}
+
 /** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
 type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
 
@@ -39,8 +47,6 @@ export class Tables implements Disposable {
   readonly #routes = new Map<number, Route>();
   /** The tables with updates that are left to a snapshot. */
   readonly #merged = new Set<WantedTable>();
-  /** The table that the stream described last. Its partition's description follows it. */
-  #described: WantedTable | undefined;
 
   constructor(options: TablesOptions) {
     const { client, context, server, settings, state, writer } = options;
@@ -90,25 +96,27 @@ export class Tables implements Disposable {
     await (this.#outbox?.hasRows ? this.#outbox : this.writer).commit();
   }
 
-  /** The transaction `xid` may have changed the columns. */
-  async describe(oid: number, columns: readonly Column[], xid: number): Promise<void> {
+  has(oid: number): boolean {
+    return this.#wanted(oid) !== undefined;
+  }
+
+  async describe(oid: number, { columns, partitions, xid }: Description): Promise<void> {
     const { client, context, settings, state } = this.#options;
     await untilVisible(client, xid);
     this.#columns.set(oid, await this.#types.of(columns));
     this.#routes.delete(oid);
-    const own = settings.tables.find((each) => state.get(keyOf(each))?.oid === oid);
-    const wanted = own ?? this.#described;
-    this.#described = own;
+    const wanted = this.#wanted(oid);
     const stored = wanted?.topic && state.get(keyOf(wanted));
     if (!stored || stored.facts.length === 0) return;
     const copied = columns.filter(({ name }) => wanted.columns?.includes(name) ?? true);
-    let facts = [...new Set([...stored.facts, ...(own ? fieldFacts(copied) : [partFact(oid)])])];
-    // The topic's large values must not be used after a migration that the regular survey has not seen yet.
+    let facts = [...new Set([...stored.facts, ...fieldFacts(copied), ...partitions.map(partFact)])];
+    // Once a fact has gone, the topic's large values may be outdated, and the regular survey would be too late.
     if (this.#topics.get(wanted)!.keepsRows) {
-      const found = await survey(settings, client, context);
+      const only = { ...settings, tables: [wanted] };
+      const found = await survey(only, client, context, { takesNoLock: true });
       const table = found.tables.get(quoteTable(wanted));
       const now = table && factsOf(settings, wanted, table, found);
-      if (!now || judgeFacts({ ...stored, facts }, now) === "stale") facts = [];
+      if (!facts.every((fact) => now?.has(fact))) facts = [];
     }
     if (facts.length !== stored.facts.length) state.set(keyOf(wanted), { ...stored, facts });
   }
@@ -193,6 +201,11 @@ export class Tables implements Disposable {
 
   [Symbol.dispose](): void {
     for (const topic of this.#topics.values()) topic[Symbol.dispose]();
+  }
+
+  #wanted(oid: number): WantedTable | undefined {
+    const { settings, state } = this.#options;
+    return settings.tables.find((each) => state.get(keyOf(each))?.oid === oid);
   }
 
   /** By the stored oid, so that a backlog finds its table under an older name. */

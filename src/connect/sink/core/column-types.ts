@@ -48,8 +48,11 @@ function fitsOf(type: string): Fits | undefined {
   }
   if (name === "float4" || name === "float8")
     return (text) => fitsFloat(text, name === "float4" ? 32 : 64);
-  if (name === "numeric" && scale !== undefined)
-    return (text) => (decimalOf(text)?.exponent ?? 0) >= -scale;
+  if (name === "numeric" && scale !== undefined) {
+    const mayBeFiner = new RegExp(String.raw`\.\d{${Math.max(0, +scale + 1)}}|e`, "i");
+    return (text) =>
+      (+scale >= 0 && !mayBeFiner.test(text)) || (decimalOf(text)?.exponent ?? 0) >= -scale;
+  }
   if (name === "varchar" && size !== undefined) return (text) => [...text].length <= +size;
   if (name === "bytea") return (text) => text.startsWith("\\x");
   if (name === "money") return (text) => !/\.\d\d0*[1-9]/.test(text);

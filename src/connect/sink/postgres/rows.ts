@@ -19,7 +19,7 @@ import {
 const KEY_COLUMN = "_key";
 
 /** Rows are sent in slices of this many values, so that PostgreSQL writes one while the next is encoded. */
-const SLICE_CELLS = 10_000;
+const SLICE_CELLS = 5_000;
 
 export interface Writing {
   readonly mode: "upsert" | "append";

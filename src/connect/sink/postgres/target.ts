@@ -36,7 +36,7 @@ interface Destination extends Mapping {
 }
 
 export class PostgresTarget implements Target {
-  readonly chunkBytes: number = 2 * 2 ** 20;
+  readonly chunkBytes: number = 8 * 2 ** 20;
   readonly waitMs = 0;
   readonly #client: Client;
   readonly #destinations = new Map<string, Destination>();

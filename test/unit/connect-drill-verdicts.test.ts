@@ -65,6 +65,16 @@ describe("a topic against Debezium's", () => {
     ]);
   });
 
+  it("judges a row's columns by those that the table had", () => {
+    const change = (then: string, more = {}) =>
+      recordsOf([{ op: "u", after: { columns_then: then, ...more } }]);
+    const [before, after] = ["columns_then", "columns_then,tier"];
+    expect(differencesFromDebezium(change(before), change(before, { tier: 7 }))).toEqual([]);
+    expect(differencesFromDebezium(change(after), change(after))).toEqual([
+      `key 1 has the columns ${before}; expected ${after}`,
+    ]);
+  });
+
   it("finds a lost digit", () => {
     const [ours, theirs] = [6, 7].map((digit) => [
       { key: "1", value: `{"op":"c","after":{"big":922337203685477580${digit}}}` },

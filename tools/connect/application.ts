@@ -88,6 +88,12 @@ CREATE FUNCTION revise() RETURNS trigger LANGUAGE plpgsql AS $$
 CREATE FUNCTION list_event() RETURNS trigger LANGUAGE plpgsql AS $$
   BEGIN INSERT INTO changes VALUES (DEFAULT, 'outbox', NEW.key::json ->> 'id', (NEW.value -> 'rev')::bigint);
   RETURN NULL; END $$;
+-- Each change of a customer names the columns that the table had then.
+ALTER TABLE customers ADD columns_then text;
+CREATE FUNCTION name_columns() RETURNS trigger LANGUAGE plpgsql AS $$
+  BEGIN NEW.columns_then = (SELECT string_agg(name, ',') FROM json_object_keys(to_json(NEW)) AS name);
+  RETURN NEW; END $$;
+CREATE TRIGGER name_columns BEFORE INSERT OR UPDATE ON customers FOR EACH ROW EXECUTE FUNCTION name_columns();
 CREATE TRIGGER list AFTER INSERT ON outbox FOR EACH ROW EXECUTE FUNCTION list_event();
 ${Object.entries(KEYS)
   .map(

@@ -97,13 +97,17 @@ export function differencesFromDebezium(
     for (const [at, envelope] of left.entries()) {
       for (const part of ["before", "after"] as const) {
         const [one, other] = [envelope?.[part], right[at]?.[part]];
+        const then = envelope?.op === "r" ? undefined : (one?.["columns_then"] as string | null);
+        const columns = Object.keys(one ?? {}).join();
+        if (then && then !== columns)
+          examples.set("columns", `key ${key} has the columns ${columns}; expected ${then}`);
         if (!one || !other) compare(part, one, other);
         else
           for (const column of Object.keys({ ...one, ...other })) {
             // PostgreSQL logs only the key of a deleted row, and Debezium fills a NOT NULL column with zero.
             if (envelope?.op === "d" && one[column] === null && other[column] === 0) continue;
-            // After a restart, Debezium may give an old change the columns of later migrations, as nulls.
-            if (/_\d+$/.test(column) && !(column in one) && other[column] === null) continue;
+            // After a restart, Debezium may give an old change the columns of later migrations.
+            if (then && !then.split(",").includes(column)) continue;
             compare(`${part}.${column}`, one[column], other[column]);
           }
       }

@@ -121,7 +121,9 @@ export function formatError(thrown: unknown): { readonly text: string; readonly 
   if (thrown instanceof Mistakes) {
     return { text: `${error.message.replace(/^/gm, "error: ")}\nNothing was changed.`, exit };
   }
-  const lines = [`error: ${error.message} (${error.code})`, `  ${error.action}`];
+  // Further lines, such as SQL, stay fit to be copied.
+  const message = error.message.replace(/(?=\n {4}\S)|$/, ` (${error.code})`);
+  const lines = [`error: ${message}`, `  ${error.action}`];
   if (exit === EXIT.BROKEN && thrown instanceof Error && thrown.stack !== undefined) {
     lines.push(thrown.stack);
   }

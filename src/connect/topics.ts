@@ -48,6 +48,11 @@ export async function checkRights(
   return findings;
 }
 
+/** The topic's id, and a number that rises with each rewind and each unclean election, after which offsets are used again. */
+export function originOf({ id, partitions, rewindEpoch = 0 }: TopicDescription): string {
+  return `${id}.${partitions.reduce((sum, { lossEpoch = -1 }) => sum + lossEpoch + 1, rewindEpoch)}`;
+}
+
 /** Creates those that are missing, so existing topics need no right to create them. */
 export async function ensureTopics(
   { admin }: Pick<Context, "admin">,

@@ -315,7 +315,7 @@ it("continues from a state as the first release with connectors stored it", asyn
   ]);
   const facts = [
     `table ${found.oid} ${found.entry} ${found.revision}`,
-    `topic ${topic!.id} 0 -1 row`,
+    `topic ${topic!.id}.0 row`,
     "partitions 1",
     "key id integer",
     "column 1 23 id",

@@ -143,7 +143,24 @@ it.each(["DEFAULT", "FULL"])(
       null,
       { id: 2, n: 2, body: `x${body}` },
     ]);
+    expect(run.stderr).not.toContain("trying again");
     expect(run.stderr.includes("omits a large value")).toBe(identity === "DEFAULT");
+  },
+);
+
+it.each(["row", "debezium"])(
+  "takes an omitted value from a %s record that is not committed yet",
+  async (format) => {
+    const schema = "CREATE TABLE docs (id int PRIMARY KEY, n int, body text)";
+    const test = await sourceCase(world, schema, { tables: ["docs"], format });
+    const run = await test.follow();
+    await test.sql(`INSERT INTO docs VALUES (1, 0, ${LARGE}); UPDATE docs SET n = 1`);
+    await test.untilLines(run, "docs", 2);
+    const [{ body }] = await test.sql("SELECT body FROM docs");
+    const values = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
+    expect(values.map((value) => value.after ?? value)).toEqual(
+      [0, 1].map((n) => ({ id: 1, n, body })),
+    );
   },
 );
 
@@ -190,13 +207,15 @@ it("takes an omitted value after a new column, and not after a partition was swa
 });
 
 it("skips no update with an omitted value for additions, another table's removal or a repeat", async () => {
-  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text, gone int) PARTITION BY LIST (id);
+  const schema = `CREATE TYPE mood AS ENUM ('a');
+    CREATE TABLE docs (id int PRIMARY KEY, n int, body text, note varchar(9), mood mood, gone int) PARTITION BY LIST (id);
     CREATE TABLE one PARTITION OF docs FOR VALUES IN (1); INSERT INTO docs VALUES (1, 0, ${LARGE});
     CREATE TABLE old (id int PRIMARY KEY)`;
   const test = await sourceCase(world, schema, { tables: ["docs", "old"] });
   await (await test.follow()).stop();
   await test.sql(`UPDATE docs SET n = 1; INSERT INTO old VALUES (1); UPDATE docs SET n = 2;
     CREATE TYPE kind AS ENUM ('a'); ALTER TABLE docs ADD kind kind; UPDATE docs SET n = 3;
+    ALTER TYPE mood ADD VALUE 'b'; ALTER TABLE docs ALTER note TYPE text;
     CREATE TABLE two PARTITION OF docs FOR VALUES IN (2); INSERT INTO docs VALUES (2, -1); UPDATE docs SET n = 4 WHERE id = 1;
     COMMIT; ALTER PUBLICATION ${test.slot} DROP TABLE old`);
   test.describe({ tables: ["docs"] });

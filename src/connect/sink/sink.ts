@@ -3,11 +3,11 @@
  * each change of its partitions, a copy starts again from the positions in its target.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { Consumer, type TopicDescription, type TopicPartition } from "../../client/index.ts";
+import { Consumer, type TopicPartition } from "../../client/index.ts";
 import { connectorId, connectorTopic } from "../../core/model/connectors.ts";
 import { advice, type Context, type Finding, stopped } from "../connector.ts";
 import { inAttempt } from "../runner.ts";
-import { checkRights, type Right } from "../topics.ts";
+import { checkRights, originOf, type Right } from "../topics.ts";
 import { ChunkReader } from "./chunk-reader.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { Deletions } from "./deletions.ts";
@@ -135,11 +135,6 @@ async function copy(context: Context, work: Work): Promise<never> {
     if (chunk.size > 0 || progress.error === null || progress.lagRecords === 0)
       Object.assign(progress, { state: "running", error: null });
   }
-}
-
-/** The number rises with each rewind and each unclean election, after which offsets are used again. */
-function originOf({ id, partitions, rewindEpoch = 0 }: TopicDescription): string {
-  return `${id}.${partitions.reduce((sum, { lossEpoch = -1 }) => sum + lossEpoch + 1, rewindEpoch)}`;
 }
 
 /** Stops unless each partition still continues at its stored position. */

@@ -38,7 +38,6 @@ export interface CaptureOptions {
   readonly context: Context;
   readonly producer: Producer;
   readonly state: SourceState;
-  readonly keptTopics: Set<string>;
 }
 
 export class Capture {
@@ -52,7 +51,7 @@ export class Capture {
 
   /** Ends only with an error, also when the signal aborts. */
   async run(): Promise<void> {
-    const { context, keptTopics, producer, settings, state } = this.#options;
+    const { context, producer, settings, state } = this.#options;
     const client = await this.#connect();
     const writer = new Writer(producer, state, context);
     let found = await this.#prepare(client);
@@ -77,7 +76,7 @@ export class Capture {
     const position = state.get("position")!;
     const reason = whyNotContinue(position, held);
     if (reason !== undefined) throw stopped(lostMessage(settings, reason));
-    using tables = new Tables({ settings, context, client, server, state, writer, keptTopics });
+    using tables = new Tables({ settings, context, client, server, state, writer });
     const otherHistory = () => stopped(lostMessage(settings, OTHER_HISTORY));
     const { confirmedLsn } = held.slot!;
     const changes = new Changes(

@@ -1,5 +1,4 @@
 /** Reads what the source needs to know of a database. A replication connection takes no parameters, so values are escaped. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, escapeLiteral } from "pg";
 import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
@@ -33,6 +32,7 @@ export interface CatalogColumn extends Column {
   readonly generated: string;
   /** Whether it was added with a default that the older rows take without storing it. */
   readonly hasMissing: boolean;
+  /** Of an enum. Each changes when its value is renamed. */
   readonly labels: readonly string[];
 }
 
@@ -67,7 +67,7 @@ SELECT json_build_object(
       'name', a.attname, 'number', a.attnum, 'typeOid', a.atttypid::int8, 'typeModifier', a.atttypmod,
       'generated', a.attgenerated,
       'hasMissing', EXISTS (SELECT FROM pg_attribute m WHERE m.attrelid = ANY (tree.oids) AND m.attname = a.attname AND m.atthasmissing),
-      'labels', ARRAY(SELECT e.oid || ' ' || e.xmin || ' ' || e.enumlabel FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid ORDER BY e.oid))
+      'labels', ARRAY(SELECT e.oid || '.' || e.xmin FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid ORDER BY e.oid))
     FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum),
   'parts', ARRAY(SELECT json_build_object(
       'oid', p.oid::int8, 'schema', s.nspname, 'name', p.relname, 'kind', p.relkind,
@@ -104,12 +104,6 @@ export async function readTables(
     byName.set(quoteTable(found), { ...found, keyForm: keyFormOf(typed, found.key) });
   }
   return byName;
-}
-
-/** The stream has a commit a moment before other sessions see it, or until a synchronous standby has it. */
-export async function untilVisible(client: Client, xid: number): Promise<void> {
-  const isHeld = `SELECT FROM pg_locks WHERE transactionid = '${xid}'`;
-  while ((await client.query(isHeld)).rowCount !== 0) await sleep(10);
 }
 
 export interface Publication {

@@ -104,7 +104,9 @@ export class Changes {
           break;
         default:
           if (this.#descriptions.has(message.oid)) await this.#describe(message.oid);
-          if (this.#change(message)) await this.commit();
+          if (!this.#change(message))
+            await tables.complete(message, originOf(this.#open!, message.lsn));
+          if (this.#isPartDue()) await this.commit();
       }
     }
     await this.commit();
@@ -166,13 +168,17 @@ export class Changes {
     return this.#options.tables.hasRecords;
   }
 
-  /** Returns whether the transaction has become too large to wait for its end. */
+  /** Returns false if the change omits a large value. */
   #change(change: RowChange): boolean {
     const open = this.#open!;
-    if (++open.changesCount <= open.writtenCount) return false;
-    const { tables } = this.#options;
-    tables.change(change, originOf(open, change.lsn));
-    if (tables.writer.bytes - open.earlierBytes <= open.bytesMax) return false;
+    if (++open.changesCount <= open.writtenCount) return true;
+    return this.#options.tables.change(change, originOf(open, change.lsn));
+  }
+
+  /** Whether the transaction has become too large to wait for its end. */
+  #isPartDue(): boolean {
+    const open = this.#open!;
+    if (this.#options.tables.writer.bytes - open.earlierBytes <= open.bytesMax) return false;
     open.bytesMax = PART_BYTES;
     return true;
   }

@@ -81,6 +81,11 @@ export class RowShape {
     return print(this.#fields, tuple, earlier);
   }
 
+  /** The columns whose values the tuple lacks. */
+  omitted(tuple: Tuple): string[] {
+    return this.#fields.flatMap(({ index, name }) => (tuple[index] === UNCHANGED ? name : []));
+  }
+
   headers(tuple: Tuple): Headers {
     if (this.#jsonFields.length === 0) return this.#headers;
     const nulls = this.#jsonFields.filter(({ index }) => tuple[index]?.trim() === "null");

@@ -21,7 +21,6 @@ export class PostgresSource implements Connector {
   readonly name: string;
   readonly type = "fromPostgres";
   readonly #settings: SourceSettings;
-  readonly #keptTopics = new Set<string>();
 
   constructor(entry: SourceEntry, directory: string) {
     const { format = "row", name } = entry;
@@ -115,7 +114,6 @@ export class PostgresSource implements Connector {
           context: active,
           producer,
           state,
-          keptTopics: this.#keptTopics,
         }).run(),
       );
     } catch (thrown) {

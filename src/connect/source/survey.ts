@@ -3,6 +3,7 @@ import type { Client } from "pg";
 import type { TopicDescription } from "../../client/index.ts";
 import { type Context, type Finding, problem } from "../connector.ts";
 import { type Database, quoteTable } from "../postgres/connection.ts";
+import { originOf } from "../topics.ts";
 import {
   type CatalogServer,
   type CatalogTable,
@@ -157,14 +158,13 @@ export function factsOf(
   // The rows of an outbox are sent as they were inserted.
   if (wanted.topic === undefined) return facts;
   const topic = topics.find(({ name }) => name === wanted.topic);
-  const lossEpoch = Math.max(-1, ...(topic?.partitions.map((each) => each.lossEpoch ?? -1) ?? []));
-  add(`topic ${topic?.id} ${topic?.rewindEpoch ?? 0} ${lossEpoch} ${format}`);
+  add(`topic ${topic && originOf(topic)} ${format}`);
   add(`partitions ${topic?.partitions.length}`);
   add(`key ${table.keyForm}`);
   const columns = copiedColumns(wanted, table, server.version);
   for (const { hasMissing, labels, name, number, typeOid } of columns) {
     add(`column ${number} ${typeOid} ${name}`, !hasMissing && wanted.columns === undefined);
-    if (labels.length > 0) add(`labels ${number} ${labels}`, true);
+    if (labels.length > 0) add(`labels ${number} ${labels} ${name}`, true);
   }
   // One that ceases to be generated has values that the topic lacks.
   for (const column of wanted.columns === undefined ? table.columns : [])

@@ -56,24 +56,24 @@ export class TableTopic implements Disposable {
     this.#source = JSON.stringify(source).slice(0, -1);
   }
 
-  get keepsRows(): boolean {
-    return this.#kept !== undefined;
-  }
-
-  /** From now on, a value that an update omits comes from the row's last record. Nothing may wait for a commit. */
+  /** Makes a copy of the topic's rows, which `change` keeps up to date. */
   async keepRows(): Promise<void> {
+    if (this.#kept !== undefined) return;
+    const { context, writer } = this.#options;
+    context.log(
+      `an update of ${this.#table} omits a large value, so the connector reads ${this.topic}. REPLICA IDENTITY FULL avoids that`,
+    );
     this.#kept = await this.#read((row) => row);
+    for (const { key, value } of writer.waiting(this.topic))
+      this.#kept.set(`${key}`, this.#rowOf(value?.toString()));
   }
 
-  /**
-   * Returns false, and writes nothing, if a value is not known. An omitted value comes from the topic
-   * only if it `isCurrent`, which means that the table's stored facts hold.
-   */
+  /** Returns false, and writes nothing, if a value is not known. With `usesTopic`, an omitted one comes from the kept rows. */
   change(
     shape: RowShape,
     { after, before, kind }: RowChange,
     origin: Origin,
-    isCurrent: boolean,
+    usesTopic = false,
   ): boolean {
     const oldKey = before && shape.key(before);
     const oldRow = this.#options.format === "debezium" && before ? shape.row(before) : undefined;
@@ -86,7 +86,7 @@ export class TableTopic implements Disposable {
       if (after[at] === UNCHANGED) after[at] = before[at] ?? UNCHANGED;
     const key = shape.key(after);
     const row =
-      shape.row(after) ?? shape.row(after, isCurrent ? this.#kept?.get(oldKey ?? key) : undefined);
+      shape.row(after) ?? shape.row(after, usesTopic ? this.#kept?.get(oldKey ?? key) : undefined);
     if (row === undefined) return false;
     const isMoved = oldKey !== undefined && oldKey !== key;
     if (isMoved) this.#delete(oldKey, oldRow, origin);
@@ -148,16 +148,19 @@ export class TableTopic implements Disposable {
   async #read(form: Form): Promise<TopicRows> {
     using stack = new DisposableStack();
     const rows = stack.use(new TopicRows());
-    const isRow = this.#options.format === "row";
     await readTopic(this.#options.context, this.topic, (records) => {
       for (const { headers, key, value } of records) {
-        const text = value?.toString();
-        const row = isRow || text === undefined ? text : (memberOf(partsOf(text), "after") ?? "");
+        const row = this.#rowOf(value?.toString());
         rows.set(`${key}`, row === undefined ? row : form(row, headers));
       }
     });
     stack.move();
     return rows;
+  }
+
+  #rowOf(value: string | undefined): string | undefined {
+    if (value === undefined || this.#options.format === "row") return value;
+    return memberOf(partsOf(value), "after") ?? "";
   }
 
   #delete(key: string, oldRow: string | undefined, origin: Origin): void {

@@ -2,16 +2,17 @@
 import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, TypeNames, untilVisible } from "./catalog.ts";
-import { fieldFacts, partFact } from "./core/facts.ts";
+import { type CatalogServer, TypeNames } from "./catalog.ts";
+import { fieldFacts, keptColumns, partFact, UNFINISHED } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
+import { LaterCatalog } from "./later-catalog.ts";
 import { Outbox } from "./outbox.ts";
 import { copiedColumns } from "./requirements.ts";
 import { keyFormOf, RowShape, type TypedColumn } from "./row-shape.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
-import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey, survey } from "./survey.ts";
+import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey } from "./survey.ts";
 import { type Origin, type Pause, TableTopic } from "./table-topic.ts";
 import type { Writer } from "./writer.ts";
 
@@ -22,8 +23,6 @@ export interface TablesOptions {
   readonly server: CatalogServer;
   readonly state: SourceState;
   readonly writer: Writer;
-  /** The topics whose rows must be kept. It outlives the attempt. */
-  readonly keptTopics: Set<string>;
 }
 
 /** What the stream has said of a table since its last change. */
@@ -35,12 +34,18 @@ export interface Description {
 }
 
 /** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
-type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
+type Route = {
+  readonly wanted: WantedTable;
+  readonly shape: RowShape;
+  /** Known from the first update that omits a value. */
+  isKept?: (column: string) => boolean;
+} | null;
 
 export class Tables implements Disposable {
   readonly writer: Writer;
   readonly #options: TablesOptions;
   readonly #types: TypeNames;
+  readonly #catalog: LaterCatalog;
   readonly #topics = new Map<WantedTable, TableTopic>();
   readonly #outbox: Outbox | undefined;
   readonly #columns = new Map<number, readonly TypedColumn[]>();
@@ -53,6 +58,7 @@ export class Tables implements Disposable {
     this.#options = options;
     this.writer = writer;
     this.#types = new TypeNames(client);
+    this.#catalog = new LaterCatalog(settings, client, context);
     const { format, name, tables } = settings;
     const isReserved = (topic: string): boolean =>
       /^connect\..+\.(?:state|status|dead-letters)$/.test(topic) ||
@@ -88,8 +94,6 @@ export class Tables implements Disposable {
 
   async start(): Promise<void> {
     await this.#outbox?.clean();
-    for (const topic of this.#topics.values())
-      if (this.#options.keptTopics.has(topic.topic)) await topic.keepRows();
   }
 
   async commit(): Promise<void> {
@@ -101,38 +105,51 @@ export class Tables implements Disposable {
   }
 
   async describe(oid: number, { columns, partitions, xid }: Description): Promise<void> {
-    const { client, context, settings, state } = this.#options;
-    await untilVisible(client, xid);
+    const { state } = this.#options;
+    await this.#catalog.reach(xid);
     this.#columns.set(oid, await this.#types.of(columns));
     this.#routes.delete(oid);
     const wanted = this.#wanted(oid);
     const stored = wanted?.topic && state.get(keyOf(wanted));
     if (!stored || stored.facts.length === 0) return;
     const copied = columns.filter(({ name }) => wanted.columns?.includes(name) ?? true);
-    let facts = [...new Set([...stored.facts, ...fieldFacts(copied), ...partitions.map(partFact)])];
-    // Once a fact has gone, the topic's large values may be outdated, and the regular survey would be too late.
-    if (this.#topics.get(wanted)!.keepsRows) {
-      const only = { ...settings, tables: [wanted] };
-      const found = await survey(only, client, context, { takesNoLock: true });
-      const table = found.tables.get(quoteTable(wanted));
-      const now = table && factsOf(settings, wanted, table, found);
-      if (!facts.every((fact) => now?.has(fact))) facts = [];
-    }
+    const facts = [
+      ...new Set([...stored.facts, ...fieldFacts(copied), ...partitions.map(partFact)]),
+    ];
     if (facts.length !== stored.facts.length) state.set(keyOf(wanted), { ...stored, facts });
   }
 
-  change(change: RowChange, origin: Origin): void {
+  /** Returns false if the change omits a large value, and must go to `complete`. */
+  change(change: RowChange, origin: Origin): boolean {
     const route = this.#route(change.oid);
-    if (route === null) return;
+    if (route === null) return true;
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
-    if (topic === undefined) {
-      if (change.kind === "insert")
-        this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
-    } else {
-      const isCurrent = this.#options.state.get(keyOf(wanted))!.facts.length > 0;
-      if (!topic.change(shape, change, origin, isCurrent)) this.#lacksValue(wanted, topic);
+    if (topic !== undefined) return topic.change(shape, change, origin);
+    if (change.kind === "insert")
+      this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
+    return true;
+  }
+
+  /** Takes the omitted values from the topic, unless a migration may have changed them without logging that. */
+  async complete(change: RowChange, origin: Origin): Promise<void> {
+    const { context, state } = this.#options;
+    const route = this.#route(change.oid)!;
+    const { shape, wanted } = route;
+    const topic = this.#topics.get(wanted)!;
+    const stored = state.get(keyOf(wanted))!;
+    if (stored.facts.length > 0) {
+      route.isKept ??= keptColumns(stored.facts, await this.#catalog.factsOf(wanted));
+      if (shape.omitted(change.after!).every(route.isKept)) {
+        await topic.keepRows();
+        if (topic.change(shape, change, origin, true)) return;
+      }
     }
+    if (!this.#merged.has(wanted))
+      context.log(`updates of ${stored.name} omit large values, and are left to its next snapshot`);
+    this.#merged.add(wanted);
+    // The update may have changed another large value, so no later one may use the topic's.
+    state.set(keyOf(wanted), { ...stored, facts: [] });
   }
 
   async truncate(oids: readonly number[], origin: Origin, pause: Pause): Promise<void> {
@@ -184,7 +201,8 @@ export class Tables implements Disposable {
       }
     } else {
       // From the first record on, the topic gets every change, also if the snapshot is interrupted.
-      state.set(keyOf(wanted), stored);
+      const facts = claim.facts.length > 0 ? [...new Set([...claim.facts, UNFINISHED])] : [];
+      state.set(keyOf(wanted), { ...stored, facts });
       const shape = new RowShape(typed, { key, format: settings.format });
       await topic.replace(
         { shape, batches, hasLooseKey: table.hasLooseKey },
@@ -195,6 +213,7 @@ export class Tables implements Disposable {
     const facts = [...factsOf(settings, wanted, table, found).keys()];
     state.set(keyOf(wanted), { ...stored, facts });
     this.#merged.delete(wanted);
+    this.#catalog.forget(wanted);
     this.#routes.clear();
     context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
   }
@@ -229,20 +248,5 @@ export class Tables implements Disposable {
     }
     this.#routes.set(oid, route);
     return route;
-  }
-
-  #lacksValue(wanted: WantedTable, topic: TableTopic): void {
-    const { context, keptTopics, state } = this.#options;
-    const name = quoteTable(wanted);
-    if (!topic.keepsRows) {
-      keptTopics.add(topic.topic);
-      throw new Error(
-        `an update of ${name} omits a large value, so the connector has to read ${topic.topic} first. REPLICA IDENTITY FULL avoids that`,
-      );
-    }
-    if (!this.#merged.has(wanted))
-      context.log(`updates of ${name} omit large values, and are left to its next snapshot`);
-    this.#merged.add(wanted);
-    state.set(keyOf(wanted), { ...state.get(keyOf(wanted))!, facts: [] });
   }
 }

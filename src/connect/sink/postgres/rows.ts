@@ -85,14 +85,22 @@ export async function writeRows(
 
 function queriesOf(table: Table, key: readonly string[], rows: readonly Row[]): QueryConfig[] {
   const statements = new Map<string, Statement>();
-  const latest = new Map<string | number, readonly [Statement, cells: string[], key: string[]]>();
+  const latest = new Map<
+    string | number,
+    readonly [Statement, cells: string[], key: string[], place: number]
+  >();
   let form: ReturnType<typeof formOf> | undefined;
   for (const [index, row] of rows.entries()) {
     if (!form?.matches(row)) form = formOf(table, key, row, statements);
     const cells = form.cellsOf(row);
     // One statement cannot change a row twice, and only the last change of a key matters.
     const keyCells = form.keyPlaces.map((place) => cells[place]!);
-    latest.set(key.length === 0 ? index : keyCells.join(), [form.statement, cells, keyCells]);
+    latest.set(key.length === 0 ? index : keyCells.join(), [
+      form.statement,
+      cells,
+      keyCells,
+      index,
+    ]);
   }
   const groups = Map.groupBy(latest.values(), ([statement]) => statement);
   // A deleted row may hold a unique value that a new row needs.
@@ -103,18 +111,29 @@ function queriesOf(table: Table, key: readonly string[], rows: readonly Row[]): 
       values: statement.columns.map((_, at) => `{${group.map(([, cells]) => cells[at]).join()}}`),
     }));
   if (key.length === 0 || queries.length === 1) return queries;
-  // Several statements change the records' order, which is harmless only if the table finds their keys distinct.
-  const values = key.map((_, at) => `{${[...latest.values()].map((each) => each[2][at])}}`);
-  return [{ text: collisionSql(table, key, latest.size), values }, ...queries];
+  const all = [...latest.values()];
+  const values = [
+    all.map(([{ isDeletion }]) => isDeletion),
+    all.map((each) => each[3]),
+    ...key.map((_, at) => all.map((each) => each[2][at])),
+  ].map((list) => `{${list}}`);
+  return [{ text: collisionSql(table, key), values }, ...queries];
 }
 
-/** The table's own columns give the union their collations. */
-function collisionSql({ columns, name }: Table, key: readonly string[], count: number): string {
+/**
+ * Several statements change the records' order. That matters if the table finds two upserts' keys equal, or
+ * an upsert's and a later deletion's. The table's own columns give the union their collations.
+ */
+function collisionSql({ columns, name }: Table, key: readonly string[]): string {
   const parts = key.map(
     (column, at) =>
-      `unnest($${at + 1}::text[])::${columns.find((each) => each.name === column)!.cast}`,
+      `unnest($${at + 3}::text[])::${columns.find((each) => each.name === column)!.cast}`,
   );
-  return `SELECT count(*) < ${count} AS collides FROM (SELECT ${key.map(escapeIdentifier)} FROM ${name} WHERE false UNION SELECT ${parts}) keys`;
+  const names = key.map((_, at) => `k${at}`);
+  return `SELECT true AS collides FROM (
+      SELECT false, 0, ${key.map(escapeIdentifier)} FROM ${name} WHERE false
+      UNION ALL SELECT unnest($1::bool[]), unnest($2::int[]), ${parts}) AS given (deletes, place, ${names})
+    GROUP BY ${names} HAVING max(place) > min(place) FILTER (WHERE NOT deletes) LIMIT 1`;
 }
 
 /** The record's key supplies the key's columns that its value lacks. */

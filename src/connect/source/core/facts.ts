@@ -18,7 +18,7 @@ export interface TableState {
   readonly partitionsCount: number;
   /** The key's columns. Empty while the table's changes are left to its first snapshot. */
   readonly key: readonly string[];
-  /** Empty while the table needs a snapshot. */
+  /** Empty while nothing is known of the topic's rows. */
   readonly facts: readonly string[];
 }
 
@@ -32,6 +32,24 @@ export function fieldFacts(columns: readonly Pick<Column, "name" | "typeOid">[])
 
 export function partFact(oid: number): string {
   return `part ${oid}`;
+}
+
+/** No table has this fact, so it asks for a snapshot. */
+export const UNFINISHED = "unfinished";
+
+/**
+ * Tells whether the topic's rows still have a column's values: none of that column's facts has gone, and none of
+ * the whole table's, such as its files.
+ */
+export function keptColumns(stored: readonly string[], now: Facts): (name: string) => boolean {
+  const changed = new Set<string>();
+  for (const fact of stored) {
+    if (now.has(fact) || fact === UNFINISHED || /^(?:dropped|left out) /.test(fact)) continue;
+    const name = /^(?:column|field|labels) \d+ \S+ (.*)/s.exec(fact)?.[1];
+    if (name === undefined) return () => false;
+    changed.add(name);
+  }
+  return (name) => stored.length > 0 && !changed.has(name);
 }
 
 export function judgeFacts(

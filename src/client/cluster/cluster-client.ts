@@ -181,7 +181,10 @@ export class ClusterClient {
             timeoutMs: Math.min(Math.max(restMs, 1), attemptMs),
             limitMs,
           };
-          return await this.#attempt(address, name, request, attempt);
+          const response = await this.#attempt(address, name, request, attempt);
+          // Otherwise a client that only describes topics would depend on its bootstrap servers.
+          if (name === "Metadata") this.#rememberBrokers(response as MetadataResponse);
+          return response;
         } catch (thrown) {
           lastError = toOttlaError(thrown);
           if (lastError.code === "REQUEST_TIMED_OUT") lateCount++;
@@ -230,8 +233,7 @@ export class ClusterClient {
 
   remember(response: MetadataResponse): void {
     const nowMs = this.nowMs();
-    this.cache.updateBrokers(response.brokers.map(({ id, host, port }) => ({ id, host, port })));
-    this.#known = true;
+    this.#rememberBrokers(response);
     for (const { error, id, name, partitions } of response.topics) {
       if (error !== null) continue;
       const fresh: TopicMetadata = {
@@ -382,6 +384,11 @@ export class ClusterClient {
       return failedAtMs + FAILED_MS;
     };
     return rotated.sort((left, right) => rank(left) - rank(right));
+  }
+
+  #rememberBrokers({ brokers }: MetadataResponse): void {
+    this.cache.updateBrokers(brokers.map(({ id, host, port }) => ({ id, host, port })));
+    this.#known = true;
   }
 
   #connectionTo(address: BrokerAddress): Connection {

@@ -233,6 +233,61 @@ it("skips no update with an omitted value for additions, another table's removal
   expect(await numbers()).toEqual([0, 1, 2, 3, 4, 5, 6]);
 });
 
+it("takes no omitted value from a column or a partition that came and changed in a backlog", async () => {
+  const partition = "PARTITION $t_2 FOR VALUES IN (2)";
+  const migrations = {
+    replaced: `ALTER TABLE $t ADD a text, ADD b text; INSERT INTO $t VALUES (1, 0, NULL, 'old' || ${LARGE}, 'new' || ${LARGE});
+      ALTER TABLE $t DROP a; ALTER TABLE $t RENAME b TO a`,
+    returned: `CREATE TABLE $t_2 PARTITION OF $t FOR VALUES IN (2); INSERT INTO $t VALUES (2, 0, 'old' || ${LARGE}); COMMIT;
+      ALTER TABLE $t DETACH PARTITION $t_2; UPDATE $t_2 SET body = 'new' || ${LARGE}; ALTER TABLE $t ATTACH ${partition}`,
+  };
+  const tables = Object.keys(migrations);
+  const schema = `CREATE TABLE $t (id int PRIMARY KEY, n int, body text) PARTITION BY LIST (id);
+    CREATE TABLE $t_1 PARTITION OF $t FOR VALUES IN (1);`;
+  const schemas = tables.map((table) => schema.replaceAll("$t", table));
+  const test = await sourceCase(world, schemas.join(""), { tables });
+  await (await test.follow()).stop();
+  for (const [table, sql] of Object.entries(migrations))
+    await test.sql(`${sql}; UPDATE $t SET n = 1`.replaceAll("$t", table));
+  await test.follow();
+  for (const table of tables) {
+    const rows = (await test.records(table)).map(({ value }) => JSON.parse(`${value}`));
+    expect(rows.map(({ a, body, n }) => (a ?? body).slice(0, 3) + n)).toEqual(["old0", "new1"]);
+  }
+});
+
+it("skips no update when a partition is added beside another table's snapshot", async () => {
+  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text) PARTITION BY LIST (id);
+    CREATE TABLE one PARTITION OF docs FOR VALUES IN (1); INSERT INTO docs VALUES (1, 0, ${LARGE});
+    CREATE TABLE other (id int PRIMARY KEY)`;
+  const test = await sourceCase(world, schema, { tables: ["docs", "other"] });
+  const run = await test.follow();
+  await test.sql("UPDATE docs SET n = 1");
+  await test.untilLines(run, "docs", 2);
+  await test.sql(
+    "CREATE TABLE two PARTITION OF docs DEFAULT; ALTER TABLE other ADD x int DEFAULT 1",
+  );
+  await run.until("a snapshot", () => run.stderr.split("following the changes").length > 2);
+  await test.sql("UPDATE docs SET n = 2; UPDATE docs SET n = 3");
+  await test.untilEqual(run, "docs");
+  expect((await test.records("docs")).map(({ value }) => JSON.parse(`${value}`).n)).toEqual([
+    0, 1, 2, 3,
+  ]);
+});
+
+it("takes no large array from the topic after its enum has renamed a value", async () => {
+  const schema = `CREATE TYPE kind AS ENUM ('a'); CREATE TABLE docs (id int PRIMARY KEY, n int, kinds kind[]);
+    ALTER TABLE docs ALTER kinds SET STORAGE EXTERNAL; INSERT INTO docs VALUES (1, 0, array_fill('a'::kind, '{2000}'))`;
+  const test = await sourceCase(world, schema, { tables: ["docs"] });
+  const run = await test.follow();
+  await test.sql("UPDATE docs SET n = 1");
+  await test.untilLines(run, "docs", 2);
+  await test.sql("ALTER TYPE kind RENAME VALUE 'a' TO 'z'; COMMIT; UPDATE docs SET n = 2");
+  await test.untilEqual(run, "docs");
+  const rows = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
+  expect(rows.map(({ kinds, n }) => kinds[0] + n)).not.toContain("a2");
+});
+
 it("copies a column that ceases to be generated", async () => {
   const schema = `CREATE TABLE items (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED); INSERT INTO items VALUES (1)`;
   const test = await sourceCase(world, schema, { tables: ["items"] });

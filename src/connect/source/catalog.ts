@@ -43,6 +43,8 @@ export interface Part extends TableName {
   readonly file: string;
   /** Whether it has never had rows, as far as its file shows. TRUNCATE gives it another file. */
   readonly isEmptyPartition: boolean;
+  /** Whether it is a partition since the transaction that created it, and has not been rewritten. */
+  readonly isOriginal: boolean;
   readonly isLogged: boolean;
   /** `d` for the primary key, `f` for the full row. */
   readonly identity: string;
@@ -73,6 +75,8 @@ SELECT json_build_object(
       'oid', p.oid::int8, 'schema', s.nspname, 'name', p.relname, 'kind', p.relkind,
       'file', concat(p.relfilenode, ' ', (SELECT min(i.xmin::text) FROM pg_inherits i WHERE i.inhrelid = p.oid)),
       'isEmptyPartition', CASE WHEN p.oid <> c.oid AND ${!takesNoLock} THEN p.relfilenode IN (0, p.oid) AND pg_relation_size(p.oid) = 0 ELSE false END,
+      'isOriginal', p.relfilenode IN (0, p.oid) AND EXISTS (SELECT FROM pg_inherits i JOIN pg_depend d ON d.xmin = i.xmin
+        WHERE i.inhrelid = p.oid AND d.classid = 'pg_type'::regclass AND d.objid = p.reltype AND d.deptype = 'i'),
       'isLogged', p.relpersistence = 'p', 'identity', p.relreplident, 'hasLargeValues', p.reltoastrelid <> 0,
       'estimatedRows', p.reltuples::int8)
     FROM pg_class p JOIN pg_namespace s ON s.oid = p.relnamespace WHERE p.oid = ANY (tree.oids))

@@ -172,9 +172,10 @@ export function factsOf(
   for (const fact of fieldFacts(columns)) add(fact, true);
   if (wanted.columns !== undefined) add("some columns");
   else if (table.droppedColumnsCount > 0) add(`dropped ${table.droppedColumnsCount}`);
-  for (const { file, isEmptyPartition, oid } of table.parts) {
+  for (const { file, isEmptyPartition, isOriginal, oid } of table.parts) {
     add(`file ${oid} ${file}`, isEmptyPartition);
     add(partFact(oid), true);
+    if (isOriginal) add(`original ${oid}`, true);
   }
   return facts;
 }

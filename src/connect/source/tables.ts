@@ -3,7 +3,7 @@ import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, TypeNames } from "./catalog.ts";
-import { fieldFacts, keptColumns, partFact, UNFINISHED } from "./core/facts.ts";
+import { fieldFacts, hasLabels, keptColumns, partFact, UNFINISHED } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { LaterCatalog } from "./later-catalog.ts";
@@ -138,12 +138,9 @@ export class Tables implements Disposable {
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted)!;
     const stored = state.get(keyOf(wanted))!;
-    if (stored.facts.length > 0) {
-      route.isKept ??= keptColumns(stored.facts, await this.#catalog.factsOf(wanted));
-      if (shape.omitted(change.after!).every(route.isKept)) {
-        await topic.keepRows();
-        if (topic.change(shape, change, origin, true)) return;
-      }
+    if (await this.#areKept(route, shape.omitted(change.after!), stored.facts)) {
+      await topic.keepRows();
+      if (topic.change(shape, change, origin, true)) return;
     }
     if (!this.#merged.has(wanted))
       context.log(`updates of ${stored.name} omit large values, and are left to its next snapshot`);
@@ -220,6 +217,17 @@ export class Tables implements Disposable {
 
   [Symbol.dispose](): void {
     for (const topic of this.#topics.values()) topic[Symbol.dispose]();
+  }
+
+  async #areKept(route: Route & {}, columns: string[], facts: readonly string[]): Promise<boolean> {
+    if (facts.length === 0) return false;
+    const judge = async () => keptColumns(facts, await this.#catalog.factsOf(route.wanted));
+    route.isKept ??= await judge();
+    if (columns.every(route.isKept) && !columns.some((name) => hasLabels(facts, name))) return true;
+    // The last look at the catalog may be older than the stored facts.
+    this.#catalog.forget(route.wanted);
+    route.isKept = await judge();
+    return columns.every(route.isKept);
   }
 
   #wanted(oid: number): WantedTable | undefined {

@@ -8,10 +8,16 @@ const world = useWorld();
 
 it("runs the file that opens the manual's page, and writes the record that it shows", async () => {
   const page = textOf("docs/connect.md");
-  const { directory, file, sql, start, url } = await newCase(world);
+  const { command, directory, file, sql, start, url } = await newCase(world);
   await sql(`CREATE TABLE orders (id int PRIMARY KEY, customer text, total numeric(10,2));
     INSERT INTO orders VALUES (1, 'alice', 12.5)`);
-  writeFileSync(file, /```yaml\n([^`]*)```/.exec(page)![1]!);
+  const yaml = /```yaml\n([^`]*)```/.exec(page)![1]!;
+  writeFileSync(file, yaml.replace("urlEnv: DATABASE_URL", `url: ${url}`));
+  const { stdout } = await command(file, "--check");
+  const [shown, statement] = /^shop: problem: .*\n(.*)/m.exec(stdout)!;
+  expect(page).toContain(shown.replace(/^/gm, "    "));
+  await sql(statement!);
+  writeFileSync(file, yaml);
   const run = start([], { DATABASE_URL: url });
   const totals = () =>
     duck(`SELECT total::text AS total FROM '${directory}/lake/**/*.parquet'`).catch(() => []);

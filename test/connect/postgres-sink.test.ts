@@ -449,6 +449,7 @@ it("keeps a copy equal to its source while columns change", async () => {
   const [source, copy] = [await newCase(world), await newCase(world)];
   await source.sql(String.raw`CREATE TABLE t (id int8 PRIMARY KEY, a int4, b text, c numeric(12,2), d timestamp, e float4, f float8,
       j jsonb, k json[], l int4[], m bytea, n interval, o timestamptz, p date, q char(3), r uuid, s timetz, u time(2), v inet);
+    ALTER TABLE t REPLICA IDENTITY FULL;
     INSERT INTO t SELECT g + 9007199254740000, g, 'x' || g, g / 7.0, '2027-01-01 10:00:00.123456', g / 3.0, g / 7.0,
       '{"n": 1e30}', ARRAY['null', NULL, '{"a": "\""}']::json[], '{{1,2},{3,NULL}}', '\x00ff', '1 month -2 days 0.000001 s', now(), '2027-02-03',
       'a', gen_random_uuid(), '10:00+02', '24:00', '10.0.0.1' FROM generate_series(1, 2000) g;

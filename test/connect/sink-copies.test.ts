@@ -45,7 +45,9 @@ it("keeps each partition's own position when a copy gets the partitions of anoth
 
 it("writes nothing into a table that a source reads", async () => {
   const { command, file, name, sql, url, write } = await newCase(world);
-  await sql("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
+  await sql(
+    "CREATE TABLE t (id int PRIMARY KEY); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1)",
+  );
   const [before] = await sql("SELECT xmin FROM t");
   write({
     fromPostgres: [{ name, url, tables: ["t"] }],

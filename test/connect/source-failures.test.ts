@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { expect, it } from "vitest";
 import { Consumer, Producer } from "../../src/client/index.ts";
 import { run as runProgram } from "../../tools/compat/programs.ts";
-import { sourceCase } from "./source-support.ts";
+import { DEFAULT_IDENTITY, sourceCase } from "./source-support.ts";
 import { useWorld } from "./support.ts";
 
 const world = useWorld({ settings: ["wal_sender_timeout=5s"] });
@@ -270,7 +270,7 @@ it("keeps one spelling of its keys in a topic, also while it runs and after a dr
 });
 
 it("prints the SQL that is missing, changes nothing, and runs with exactly that", async () => {
-  const schema = `CREATE ROLE $name LOGIN; CREATE SCHEMA app; CREATE TABLE app.log (line text); CREATE UNLOGGED TABLE items (id int PRIMARY KEY);
+  const schema = `${DEFAULT_IDENTITY} CREATE ROLE $name LOGIN; CREATE SCHEMA app; CREATE TABLE app.log (line text); CREATE UNLOGGED TABLE items (id int PRIMARY KEY);
     ALTER TABLE items REPLICA IDENTITY NOTHING, ENABLE ROW LEVEL SECURITY; INSERT INTO items VALUES (1)`;
   const test = await sourceCase(world, schema, {});
   test.describe({

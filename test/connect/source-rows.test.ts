@@ -12,8 +12,6 @@ const world = useWorld({
   ],
 });
 const ITEMS = "CREATE TABLE items (id int PRIMARY KEY, n int);";
-/** Too large for its row, and not compressible. */
-const LARGE = "(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 400) i)";
 
 it("writes a snapshot and then each change, with tombstones for a deletion and a changed key", async () => {
   const test = await sourceCase(world, `${ITEMS} INSERT INTO items VALUES (1, 1), (2, 2)`, {
@@ -122,170 +120,6 @@ it("tells JSON's null from SQL's, copies only the listed columns, and takes any 
     ['{"k1":1,"Key 2":"a"} {"Key 2":"a","k1":1,"doc":null}', '["doc"]'],
     ['{"k1":1,"Key 2":"b"} {"Key 2":"b","k1":1,"doc":null}', undefined],
   ]);
-});
-
-it.each(["DEFAULT", "FULL"])(
-  "keeps a large value that an update omits, with the identity %s",
-  async (identity) => {
-    const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text); ALTER TABLE docs REPLICA IDENTITY ${identity}; INSERT INTO docs VALUES (1, 0, ${LARGE})`;
-    const test = await sourceCase(world, schema, { tables: ["docs"] });
-    const run = await test.follow();
-    const [{ body }] = await test.sql("SELECT body FROM docs");
-    await test.sql(
-      "UPDATE docs SET n = 1; UPDATE docs SET body = 'x' || body; UPDATE docs SET n = 2; UPDATE docs SET id = 2",
-    );
-    await test.untilLines(run, "docs", 6);
-    expect((await test.records("docs")).map(({ value }) => JSON.parse(`${value}`))).toEqual([
-      { id: 1, n: 0, body },
-      { id: 1, n: 1, body },
-      { id: 1, n: 1, body: `x${body}` },
-      { id: 1, n: 2, body: `x${body}` },
-      null,
-      { id: 2, n: 2, body: `x${body}` },
-    ]);
-    expect(run.stderr).not.toContain("trying again");
-    expect(run.stderr.includes("omits a large value")).toBe(identity === "DEFAULT");
-  },
-);
-
-it.each(["row", "debezium"])(
-  "takes an omitted value from a %s record that is not committed yet",
-  async (format) => {
-    const schema = "CREATE TABLE docs (id int PRIMARY KEY, n int, body text)";
-    const test = await sourceCase(world, schema, { tables: ["docs"], format });
-    const run = await test.follow();
-    await test.sql(`INSERT INTO docs VALUES (1, 0, ${LARGE}); UPDATE docs SET n = 1`);
-    await test.untilLines(run, "docs", 2);
-    const [{ body }] = await test.sql("SELECT body FROM docs");
-    const values = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
-    expect(values.map((value) => value.after ?? value)).toEqual(
-      [0, 1].map((n) => ({ id: 1, n, body })),
-    );
-  },
-);
-
-it("takes no omitted value from the topic between a migration and its snapshot", async () => {
-  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text); INSERT INTO docs VALUES (1, 0, '"' || ${LARGE} || '"')`;
-  const test = await sourceCase(world, schema, { tables: ["docs"] });
-  const run = await test.follow();
-  const [{ body }] = await test.sql("SELECT body FROM docs");
-  const migrations = [
-    "RENAME body TO doc",
-    "ALTER doc TYPE jsonb USING doc::jsonb",
-    `DROP doc, ADD doc jsonb DEFAULT to_jsonb(random() || '${body}'::text)`,
-    `ALTER doc TYPE jsonb USING to_jsonb('new' || doc::text)`,
-  ];
-  for (const [at, migration] of migrations.entries()) {
-    await test.sql(
-      `ALTER TABLE docs ${migration}; UPDATE docs SET n = ${2 * at + 1}; UPDATE docs SET n = ${2 * at + 2}`,
-    );
-    await run.until("a snapshot", () => run.stderr.split("has read 1 rows").length > at + 2);
-    await test.untilEqual(run, "docs");
-  }
-  const [{ doc }] = await test.sql("SELECT doc FROM docs");
-  expect((await test.records("docs")).map(({ value }) => JSON.parse(`${value}`))).toEqual([
-    { id: 1, n: 0, body },
-    { id: 1, n: 2, doc: body },
-    { id: 1, n: 4, doc: JSON.parse(body) },
-    { id: 1, n: 6, doc: JSON.parse(doc.slice(3)) },
-    { id: 1, n: 8, doc },
-  ]);
-});
-
-it("takes an omitted value after a new column, and not after a partition was swapped", async () => {
-  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text) PARTITION BY LIST (id);
-    CREATE TABLE one PARTITION OF docs DEFAULT; INSERT INTO docs VALUES (1, 0, 'old' || ${LARGE})`;
-  const test = await sourceCase(world, schema, { tables: ["docs"] });
-  const run = await test.follow();
-  await test.sql("ALTER TABLE docs ADD more int; UPDATE docs SET n = 1; UPDATE docs SET n = 2");
-  await test.untilLines(run, "docs", 3);
-  await test.sql(`CREATE TABLE two (LIKE docs); INSERT INTO two VALUES (1, 3, 'new' || ${LARGE});
-    ALTER TABLE docs DETACH PARTITION one; ALTER TABLE docs ATTACH PARTITION two DEFAULT; UPDATE docs SET n = 4`);
-  await test.untilLines(run, "docs", 4);
-  const rows = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
-  expect(rows.map(({ body, n }) => body.slice(0, 3) + n)).toEqual(["old0", "old1", "old2", "new4"]);
-});
-
-it("skips no update with an omitted value for additions, another table's removal or a repeat", async () => {
-  const schema = `CREATE TYPE mood AS ENUM ('a');
-    CREATE TABLE docs (id int PRIMARY KEY, n int, body text, note varchar(9), mood mood, gone int) PARTITION BY LIST (id);
-    CREATE TABLE one PARTITION OF docs FOR VALUES IN (1); INSERT INTO docs VALUES (1, 0, ${LARGE});
-    CREATE TABLE old (id int PRIMARY KEY)`;
-  const test = await sourceCase(world, schema, { tables: ["docs", "old"] });
-  await (await test.follow()).stop();
-  await test.sql(`UPDATE docs SET n = 1; INSERT INTO old VALUES (1); UPDATE docs SET n = 2;
-    CREATE TYPE kind AS ENUM ('a'); ALTER TABLE docs ADD kind kind; UPDATE docs SET n = 3;
-    ALTER TYPE mood ADD VALUE 'b'; ALTER TABLE docs ALTER note TYPE text;
-    CREATE TABLE two PARTITION OF docs FOR VALUES IN (2); INSERT INTO docs VALUES (2, -1); UPDATE docs SET n = 4 WHERE id = 1;
-    COMMIT; ALTER PUBLICATION ${test.slot} DROP TABLE old`);
-  test.describe({ tables: ["docs"] });
-  const run = await test.follow();
-  const numbers = async () =>
-    (await test.records("docs"))
-      .map(({ value }) => JSON.parse(`${value}`).n)
-      .filter((n, at, all) => n >= 0 && all.indexOf(n) === at);
-  await test.sql("ALTER TABLE docs DROP gone");
-  await run.until("a snapshot", () => run.stderr.split("following the changes").length > 2);
-  await world.postgres.stop("SIGKILL");
-  await world.postgres.start();
-  await test.sql("UPDATE docs SET n = 5 WHERE id = 1; UPDATE docs SET n = 6 WHERE id = 1");
-  await run.until("the last update", async () => (await numbers()).includes(6));
-  expect(await numbers()).toEqual([0, 1, 2, 3, 4, 5, 6]);
-});
-
-it("takes no omitted value from a column or a partition that came and changed in a backlog", async () => {
-  const partition = "PARTITION $t_2 FOR VALUES IN (2)";
-  const migrations = {
-    replaced: `ALTER TABLE $t ADD a text, ADD b text; INSERT INTO $t VALUES (1, 0, NULL, 'old' || ${LARGE}, 'new' || ${LARGE});
-      ALTER TABLE $t DROP a; ALTER TABLE $t RENAME b TO a`,
-    returned: `CREATE TABLE $t_2 PARTITION OF $t FOR VALUES IN (2); INSERT INTO $t VALUES (2, 0, 'old' || ${LARGE}); COMMIT;
-      ALTER TABLE $t DETACH PARTITION $t_2; UPDATE $t_2 SET body = 'new' || ${LARGE}; ALTER TABLE $t ATTACH ${partition}`,
-  };
-  const tables = Object.keys(migrations);
-  const schema = `CREATE TABLE $t (id int PRIMARY KEY, n int, body text) PARTITION BY LIST (id);
-    CREATE TABLE $t_1 PARTITION OF $t FOR VALUES IN (1);`;
-  const schemas = tables.map((table) => schema.replaceAll("$t", table));
-  const test = await sourceCase(world, schemas.join(""), { tables });
-  await (await test.follow()).stop();
-  for (const [table, sql] of Object.entries(migrations))
-    await test.sql(`${sql}; UPDATE $t SET n = 1`.replaceAll("$t", table));
-  await test.follow();
-  for (const table of tables) {
-    const rows = (await test.records(table)).map(({ value }) => JSON.parse(`${value}`));
-    expect(rows.map(({ a, body, n }) => (a ?? body).slice(0, 3) + n)).toEqual(["old0", "new1"]);
-  }
-});
-
-it("skips no update when a partition is added beside another table's snapshot", async () => {
-  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int, body text) PARTITION BY LIST (id);
-    CREATE TABLE one PARTITION OF docs FOR VALUES IN (1); INSERT INTO docs VALUES (1, 0, ${LARGE});
-    CREATE TABLE other (id int PRIMARY KEY)`;
-  const test = await sourceCase(world, schema, { tables: ["docs", "other"] });
-  const run = await test.follow();
-  await test.sql("UPDATE docs SET n = 1");
-  await test.untilLines(run, "docs", 2);
-  await test.sql(
-    "CREATE TABLE two PARTITION OF docs DEFAULT; ALTER TABLE other ADD x int DEFAULT 1",
-  );
-  await run.until("a snapshot", () => run.stderr.split("following the changes").length > 2);
-  await test.sql("UPDATE docs SET n = 2; UPDATE docs SET n = 3");
-  await test.untilEqual(run, "docs");
-  expect((await test.records("docs")).map(({ value }) => JSON.parse(`${value}`).n)).toEqual([
-    0, 1, 2, 3,
-  ]);
-});
-
-it("takes no large array from the topic after its enum has renamed a value", async () => {
-  const schema = `CREATE TYPE kind AS ENUM ('a'); CREATE TABLE docs (id int PRIMARY KEY, n int, kinds kind[]);
-    ALTER TABLE docs ALTER kinds SET STORAGE EXTERNAL; INSERT INTO docs VALUES (1, 0, array_fill('a'::kind, '{2000}'))`;
-  const test = await sourceCase(world, schema, { tables: ["docs"] });
-  const run = await test.follow();
-  await test.sql("UPDATE docs SET n = 1");
-  await test.untilLines(run, "docs", 2);
-  await test.sql("ALTER TYPE kind RENAME VALUE 'a' TO 'z'; COMMIT; UPDATE docs SET n = 2");
-  await test.untilEqual(run, "docs");
-  const rows = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
-  expect(rows.map(({ kinds, n }) => kinds[0] + n)).not.toContain("a2");
 });
 
 it("copies a column that ceases to be generated", async () => {
@@ -448,7 +282,7 @@ it("adds a table later, and refills a table or a topic that was created again", 
 });
 
 it("writes Debezium's envelope", async () => {
-  const schema = `CREATE TABLE items (id int PRIMARY KEY, day date, at timestamp, raw bytea, doc jsonb); ALTER TABLE items REPLICA IDENTITY FULL;
+  const schema = `CREATE TABLE items (id int PRIMARY KEY, day date, at timestamp, raw bytea, doc jsonb);
     INSERT INTO items VALUES (1, '1970-01-03', '1969-12-31 23:59:59.5', '\\x00ff', '{"a": 1}')`;
   const test = await sourceCase(world, schema, { tables: ["items"], format: "debezium" });
   const run = await test.follow();
@@ -479,7 +313,7 @@ it("writes Debezium's envelope", async () => {
 
 it("has a stored generated column if PostgreSQL replicates it, and says so otherwise", async () => {
   const schema =
-    "CREATE TABLE items (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED); ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items VALUES (1)";
+    "CREATE TABLE items (id int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * id) STORED); INSERT INTO items VALUES (1)";
   const test = await sourceCase(world, schema, { tables: ["items"] });
   const run = await test.follow();
   const [{ has }] = await test.sql(

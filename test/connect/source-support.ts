@@ -2,9 +2,22 @@ import { expect } from "vitest";
 import type { WatchedProcess } from "../support/watched-process.ts";
 import { newCase, recordsOf, type World } from "./support.ts";
 
+/** Gives each table but an outbox the identity that a source needs, as it is created. */
+const WHOLE_ROWS = `CREATE FUNCTION whole_rows() RETURNS event_trigger LANGUAGE plpgsql AS $$
+  DECLARE name text;
+  BEGIN
+    FOR name IN SELECT object_identity FROM pg_event_trigger_ddl_commands()
+      WHERE command_tag = 'CREATE TABLE' AND object_identity NOT LIKE '%.outbox'
+    LOOP EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', name); END LOOP;
+  END $$;
+  CREATE EVENT TRIGGER whole_rows ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION whole_rows()`;
+/** Begins a schema whose tables keep PostgreSQL's default identity. */
+export const DEFAULT_IDENTITY = "DROP EVENT TRIGGER whole_rows;";
+
 /** A database with `schema`, and a file with one source that has `fields`. */
 export async function sourceCase(world: World, schema: string, fields: object) {
   const test = await newCase(world);
+  await test.sql(WHOLE_ROWS);
   await test.sql(schema.replaceAll("$name", test.name));
   const describe = (now: object) =>
     test.write({ fromPostgres: [{ name: test.name, url: test.url, ...now }] });

@@ -10,7 +10,9 @@ const world = useWorld();
 async function newSource() {
   const own = await newCase(world);
   const { name, url } = own;
-  await own.sql("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 50)");
+  await own.sql(
+    "CREATE TABLE t (id int PRIMARY KEY); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t SELECT generate_series(1, 50)",
+  );
   own.write({ fromPostgres: [{ name, url, tables: ["t"] }] });
   const status = async () => {
     const response = await fetch(`${world.cluster.httpUrl}/api/v1/connectors?search=${name}`);

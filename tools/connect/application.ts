@@ -16,13 +16,13 @@ const KEYS: Readonly<Record<string, string>> = {
   customers: "id",
   /** Rows are deleted, and keys change. */
   sessions: "id",
-  /** Updates leave a large value unchanged, which PostgreSQL then omits. */
+  /** Updates leave a large value unchanged, which only the old row then has. */
   documents: "id",
   /** It is truncated. */
   carts: "id",
   /** It gets the large transaction. */
   imports: "id",
-  /** It has the common types, and logs whole old rows. */
+  /** It has the common types. */
   kinds: "id",
 };
 export const TABLES: readonly string[] = Object.keys(KEYS);
@@ -44,7 +44,7 @@ CREATE TABLE kinds (
   amount numeric, note text, code varchar(40), fixed char(5), token uuid, bytes bytea, plain json, doc jsonb,
   day date, clock time, clock_ms time(3), moment timestamp, moment_ms timestamp(3), instant timestamptz,
   span interval, numbers int[], words text[], mood mood, address inet);
-ALTER TABLE kinds REPLICA IDENTITY FULL;
+${TABLES.map((table) => `ALTER TABLE ${table} REPLICA IDENTITY FULL;`).join("\n")}
 CREATE TABLE outbox (
   id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, topic text NOT NULL, key text, value jsonb,
   headers jsonb, deliver_at timestamptz, error text);

@@ -57,7 +57,7 @@ export function wrongChanges(
   return wrong;
 }
 
-/** Each version of a document must have its whole body, although PostgreSQL omits one that is unchanged. */
+/** Each version of a document must have its whole body, also where an update has left it unchanged. */
 export function wrongBodies(records: readonly TextRecord[]): string[] {
   return records.flatMap(({ key, value }) => {
     if (value === null) return [];
@@ -68,9 +68,6 @@ export function wrongBodies(records: readonly TextRecord[]): string[] {
 
 type Row = Record<string, unknown> | null;
 type Envelope = { readonly op: string; readonly before: Row; readonly after: Row } | null;
-
-/** What Debezium writes in place of a large value that an update has not changed. */
-const UNAVAILABLE = "__debezium_unavailable_value";
 
 /**
  * Each key must have the same operations and tombstones, with the same rows. Debezium does not write
@@ -85,7 +82,7 @@ export function differencesFromDebezium(
   const examples = new Map<string, string>();
   for (const key of new Set([...oursOf.keys(), ...theirsOf.keys()])) {
     const compare = (what: string, one: unknown, other: unknown): boolean => {
-      if (other === UNAVAILABLE || isDeepStrictEqual(one, other)) return true;
+      if (isDeepStrictEqual(one, other)) return true;
       const [left, right] = [one, other].map((each) => `${JSON.stringify(each)}`.slice(0, 200));
       examples.set(what, `${what} of key ${key} is ${left}, and Debezium has ${right}`);
       return false;
@@ -104,8 +101,6 @@ export function differencesFromDebezium(
         if (!one || !other) compare(part, one, other);
         else
           for (const column of Object.keys({ ...one, ...other })) {
-            // PostgreSQL logs only the key of a deleted row, and Debezium fills a NOT NULL column with zero.
-            if (envelope?.op === "d" && one[column] === null && other[column] === 0) continue;
             // After a restart, Debezium may give an old change the columns of later migrations.
             if (then && !then.split(",").includes(column)) continue;
             compare(`${part}.${column}`, one[column], other[column]);

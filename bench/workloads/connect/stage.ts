@@ -115,7 +115,8 @@ export class Stage implements AsyncDisposable {
 
   async createTable(table: string, { columns }: Shape): Promise<void> {
     const definitions = columns.map(([name, type]) => `${name} ${type}`);
-    await this.client.query(`CREATE TABLE ${table} (id bigint PRIMARY KEY, ${definitions})`);
+    await this.client.query(`CREATE TABLE ${table} (id bigint PRIMARY KEY, ${definitions});
+      ALTER TABLE ${table} REPLICA IDENTITY FULL`);
   }
 
   /** Inserts the rows `first` to `last`, in transactions of `rowsPerCommit`. */

@@ -76,7 +76,7 @@ export class Capture {
     const position = state.get("position")!;
     const reason = whyNotContinue(position, held);
     if (reason !== undefined) throw stopped(lostMessage(settings, reason));
-    using tables = new Tables({ settings, context, client, server, state, writer });
+    const tables = new Tables({ settings, context, client, server, state, writer });
     const otherHistory = () => stopped(lostMessage(settings, OTHER_HISTORY));
     const { confirmedLsn } = held.slot!;
     const changes = new Changes(

@@ -24,6 +24,8 @@ export interface CatalogTable extends TableName {
   /** The table and its partitions at any depth. */
   readonly parts: readonly Part[];
   readonly ancestors: readonly number[];
+  /** Those that publish its updates or deletions without some columns. PostgreSQL then refuses them if the identity is FULL. */
+  readonly partialPublications: readonly string[];
 }
 
 export interface CatalogColumn extends Column {
@@ -43,16 +45,13 @@ export interface Part extends TableName {
   readonly file: string;
   /** Whether it has never had rows, as far as its file shows. TRUNCATE gives it another file. */
   readonly isEmptyPartition: boolean;
-  /** Whether it is a partition since the transaction that created it, and has not been rewritten. */
-  readonly isOriginal: boolean;
   readonly isLogged: boolean;
   /** `d` for the primary key, `f` for the full row. */
   readonly identity: string;
-  readonly hasLargeValues: boolean;
   readonly estimatedRows: number;
 }
 
-const TABLES = (names: string, takesNoLock: boolean): string => `
+const TABLES = (names: string): string => `
 SELECT json_build_object(
   'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'kind', c.relkind,
   'isOwner', pg_has_role(c.relowner, 'USAGE'),
@@ -65,6 +64,13 @@ SELECT json_build_object(
   'hasLooseKey', ${looseColumnsSql("i.indrelid = c.oid AND i.indisprimary")} <> '{}',
   'droppedColumnsCount', (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attisdropped),
   'ancestors', ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid),
+  'partialPublications', ARRAY(SELECT b.pubname FROM pg_publication b, LATERAL (
+      SELECT count(*) AS entries, count(prattrs) AS lists FROM pg_publication_rel
+      WHERE prpubid = b.oid AND (prrelid = ANY (tree.oids) OR prrelid IN (SELECT pg_partition_ancestors(c.oid)))) r
+    WHERE (b.pubupdate OR b.pubdelete) AND (r.lists > 0 OR to_jsonb(b) ->> 'pubgencols' = 'n'
+      AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 's' AND NOT attisdropped)
+      AND (r.entries > 0 OR b.puballtables OR EXISTS (SELECT FROM pg_publication_namespace JOIN pg_class ON relnamespace = pnnspid
+        WHERE pnpubid = b.oid AND (pg_class.oid = ANY (tree.oids) OR pg_class.oid IN (SELECT pg_partition_ancestors(c.oid))))))),
   'columns', ARRAY(SELECT json_build_object(
       'name', a.attname, 'number', a.attnum, 'typeOid', a.atttypid::int8, 'typeModifier', a.atttypmod,
       'generated', a.attgenerated,
@@ -74,10 +80,8 @@ SELECT json_build_object(
   'parts', ARRAY(SELECT json_build_object(
       'oid', p.oid::int8, 'schema', s.nspname, 'name', p.relname, 'kind', p.relkind,
       'file', concat(p.relfilenode, ' ', (SELECT min(i.xmin::text) FROM pg_inherits i WHERE i.inhrelid = p.oid)),
-      'isEmptyPartition', CASE WHEN p.oid <> c.oid AND ${!takesNoLock} THEN p.relfilenode IN (0, p.oid) AND pg_relation_size(p.oid) = 0 ELSE false END,
-      'isOriginal', p.relfilenode IN (0, p.oid) AND EXISTS (SELECT FROM pg_inherits i JOIN pg_depend d ON d.xmin = i.xmin
-        WHERE i.inhrelid = p.oid AND d.classid = 'pg_type'::regclass AND d.objid = p.reltype AND d.deptype = 'i'),
-      'isLogged', p.relpersistence = 'p', 'identity', p.relreplident, 'hasLargeValues', p.reltoastrelid <> 0,
+      'isEmptyPartition', CASE WHEN p.oid <> c.oid THEN p.relfilenode IN (0, p.oid) AND pg_relation_size(p.oid) = 0 ELSE false END,
+      'isLogged', p.relpersistence = 'p', 'identity', p.relreplident,
       'estimatedRows', p.reltuples::int8)
     FROM pg_class p JOIN pg_namespace s ON s.oid = p.relnamespace WHERE p.oid = ANY (tree.oids))
 ) AS found
@@ -89,18 +93,15 @@ CROSS JOIN LATERAL (
   SELECT array_agg(oid) AS oids FROM below) tree
 WHERE (n.nspname, c.relname) IN (${names})`;
 
-/** By `quoteTable`. A table that does not exist is left out. With `takesNoLock`, no partition counts as empty. */
+/** By `quoteTable`. A table that does not exist is left out. */
 export async function readTables(
   client: Client,
   tables: readonly TableName[],
-  { takesNoLock = false } = {},
 ): Promise<Map<string, CatalogTable>> {
   const names = tables.map(
     ({ name, schema }) => `(${escapeLiteral(schema)}, ${escapeLiteral(name)})`,
   );
-  const { rows } = await client.query<{ found: CatalogTable }>(
-    TABLES(names.join(", "), takesNoLock),
-  );
+  const { rows } = await client.query<{ found: CatalogTable }>(TABLES(names.join(", ")));
   const types = new TypeNames(client);
   const byName = new Map<string, CatalogTable>();
   for (const { found } of rows) {

@@ -104,8 +104,7 @@ export class Changes {
           break;
         default:
           if (this.#descriptions.has(message.oid)) await this.#describe(message.oid);
-          if (!this.#change(message))
-            await tables.complete(message, originOf(this.#open!, message.lsn));
+          this.#change(message);
           if (this.#isPartDue()) await this.commit();
       }
     }
@@ -168,11 +167,10 @@ export class Changes {
     return this.#options.tables.hasRecords;
   }
 
-  /** Returns false if the change omits a large value. */
-  #change(change: RowChange): boolean {
+  #change(change: RowChange): void {
     const open = this.#open!;
-    if (++open.changesCount <= open.writtenCount) return true;
-    return this.#options.tables.change(change, originOf(open, change.lsn));
+    if (++open.changesCount > open.writtenCount)
+      this.#options.tables.change(change, originOf(open, change.lsn));
   }
 
   /** Whether the transaction has become too large to wait for its end. */

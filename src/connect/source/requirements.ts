@@ -109,29 +109,17 @@ export function tableFindings(
       `GRANT UPDATE, DELETE ON ${name} TO ${role};`,
     );
   }
-  const hasVirtual = table.columns.some(({ generated }) => generated === "v");
-  const lacking: string[] = [];
   for (const part of table.parts) {
     const partName = quoteTable(part);
-    const setIdentity = (identity: string) =>
-      `ALTER TABLE ${partName} REPLICA IDENTITY ${identity};`;
     need(
       part.kind !== "f",
       `the partition ${partName} is a foreign table, whose changes are not logged`,
     );
     need(part.isLogged, `${partName} is not logged`, `ALTER TABLE ${partName} SET LOGGED;`);
-    need(
-      part.identity === "d" || (part.identity === "f" && !hasVirtual),
-      `the replica identity of ${partName} must be ${hasVirtual ? "DEFAULT, because it has a virtual column" : "DEFAULT or FULL"}`,
-      setIdentity("DEFAULT"),
-    );
-    if (part.identity === "d" && part.hasLargeValues && !hasVirtual && !isOutbox)
-      lacking.push(setIdentity("FULL"));
   }
-  if (lacking.length > 0) {
-    const text = `an update of ${name} omits values over 2 KB that it does not change. The connector then keeps a copy of the topic in a temporary file, unless PostgreSQL logs whole rows`;
-    findings.push(advice(text, lacking.join("\n")));
-  }
+  // An outbox needs only its insertions, which are always whole.
+  if (!isOutbox || table.parts.some(({ identity }) => identity !== "d"))
+    findings.push(...wholeRowFindings(table));
   const left = table.columns.filter(
     (column) => !copied.includes(column.name) && wanted.columns === undefined,
   );
@@ -139,6 +127,47 @@ export function tableFindings(
     findings.push(
       advice(
         `PostgreSQL does not replicate the generated columns of ${name}, so its records lack ${left.map((column) => column.name).join(", ")}`,
+      ),
+    );
+  return findings;
+}
+
+/**
+ * Only with the identity FULL does an update have the large values that it leaves unchanged. The
+ * connector does not set it, because that locks the table.
+ */
+function wholeRowFindings(table: CatalogTable): Finding[] {
+  const name = quoteTable(table);
+  const virtual = table.columns.find(({ generated }) => generated === "v");
+  const [partial] = table.partialPublications;
+  const conflict = `${name} needs REPLICA IDENTITY FULL, but with that its updates fail, because`;
+  if (virtual !== undefined)
+    return [
+      problem(
+        `${conflict} its column ${escapeIdentifier(virtual.name)} is virtual. Drop the column, and add it as STORED`,
+      ),
+    ];
+  if (partial !== undefined)
+    return [
+      problem(
+        `${conflict} the publication ${partial} leaves out columns. Let it publish all, also generated ones`,
+      ),
+    ];
+  const findings: Finding[] = [];
+  const sql = table.parts
+    .filter(({ identity }) => identity !== "f")
+    .map((part) => `ALTER TABLE ${quoteTable(part)} REPLICA IDENTITY FULL;`);
+  if (sql.length > 0)
+    findings.push(
+      problem(
+        `PostgreSQL does not log whole rows of ${name}, so an update could lack values`,
+        sql.join("\n"),
+      ),
+    );
+  if (table.kind === "p")
+    findings.push(
+      advice(
+        `a new partition of ${name} does not inherit REPLICA IDENTITY FULL, and stops the connector without it. Set it wherever you create partitions`,
       ),
     );
   return findings;

@@ -1,5 +1,4 @@
 /** Prints the tuples of one list of columns as keys, rows and headers. */
-import { memberOf, partsOf } from "../../core/base/json-spans.ts";
 import { JSON_NULLS_HEADER, TYPES_HEADER } from "../core/row-headers.ts";
 import { type Tuple, UNCHANGED } from "./core/pgoutput.ts";
 import { type Format, type ToJson, toJsonOf } from "./values.ts";
@@ -76,14 +75,9 @@ export class RowShape {
     return print(this.#keyFields, tuple)!;
   }
 
-  /** A value that the tuple lacks comes from the row `earlier`. Undefined if that lacks it too. */
-  row(tuple: Tuple, earlier?: string): string | undefined {
-    return print(this.#fields, tuple, earlier);
-  }
-
-  /** The columns whose values the tuple lacks. */
-  omitted(tuple: Tuple): string[] {
-    return this.#fields.flatMap(({ index, name }) => (tuple[index] === UNCHANGED ? name : []));
+  /** Undefined if the tuple lacks a value. */
+  row(tuple: Tuple): string | undefined {
+    return print(this.#fields, tuple);
   }
 
   headers(tuple: Tuple): Headers {
@@ -95,18 +89,12 @@ export class RowShape {
   }
 }
 
-function print(fields: readonly Field[], tuple: Tuple, earlier?: string): string | undefined {
+function print(fields: readonly Field[], tuple: Tuple): string | undefined {
   let json = "";
-  let earlierParts: readonly string[] | undefined;
   for (const field of fields) {
     const text = tuple[field.index];
-    let value: string | undefined;
-    if (text === UNCHANGED) {
-      earlierParts ??= partsOf(earlier ?? "{}");
-      value = memberOf(earlierParts, field.name);
-      if (value === undefined) return undefined;
-    } else value = text === null ? "null" : field.toJson(text);
-    json += field.label + value;
+    if (text === UNCHANGED) return undefined;
+    json += field.label + (text === null ? "null" : field.toJson(text));
   }
   return `${json}}`;
 }

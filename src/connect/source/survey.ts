@@ -52,7 +52,6 @@ export async function survey(
   settings: SourceSettings,
   client: Client,
   { admin }: Context,
-  options?: { readonly takesNoLock: boolean },
 ): Promise<Survey> {
   const server = await readServer(client, settings.slot);
   const findings = serverFindings(server);
@@ -61,7 +60,7 @@ export async function survey(
   });
   if (server.version < OLDEST_VERSION)
     return { server, publication: undefined, tables: new Map(), topics, findings, sql: undefined };
-  const tables = await readTables(client, settings.tables, options);
+  const tables = await readTables(client, settings.tables);
   const publication = await readPublication(client, settings.slot);
   for (const wanted of settings.tables) {
     const table = tables.get(quoteTable(wanted));
@@ -164,7 +163,7 @@ export function factsOf(
   const columns = copiedColumns(wanted, table, server.version);
   for (const { hasMissing, labels, name, number, typeOid } of columns) {
     add(`column ${number} ${typeOid} ${name}`, !hasMissing && wanted.columns === undefined);
-    if (labels.length > 0) add(`labels ${number} ${labels} ${name}`, true);
+    if (labels.length > 0) add(`labels ${number} ${labels}`, true);
   }
   // One that ceases to be generated has values that the topic lacks.
   for (const column of wanted.columns === undefined ? table.columns : [])
@@ -172,10 +171,9 @@ export function factsOf(
   for (const fact of fieldFacts(columns)) add(fact, true);
   if (wanted.columns !== undefined) add("some columns");
   else if (table.droppedColumnsCount > 0) add(`dropped ${table.droppedColumnsCount}`);
-  for (const { file, isEmptyPartition, isOriginal, oid } of table.parts) {
+  for (const { file, isEmptyPartition, oid } of table.parts) {
     add(`file ${oid} ${file}`, isEmptyPartition);
     add(partFact(oid), true);
-    if (isOriginal) add(`original ${oid}`, true);
   }
   return facts;
 }

@@ -1,5 +1,4 @@
 /** Keeps a compacted topic equal to its table. */
-import { hash } from "node:crypto";
 import type { RecordInput } from "../../client/index.ts";
 import { memberOf, partsOf } from "../../core/base/json-spans.ts";
 import { type Context, stopped } from "../connector.ts";
@@ -7,8 +6,8 @@ import { quoteTable } from "../postgres/connection.ts";
 import { RECORD_BYTES_MAX, readTopic } from "../topics.ts";
 import { type RowChange, type Tuple, UNCHANGED } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
+import { digest, RowDigests } from "./row-digests.ts";
 import type { RowShape } from "./row-shape.ts";
-import { TopicRows } from "./topic-rows.ts";
 import type { Format } from "./values.ts";
 import type { Writer } from "./writer.ts";
 
@@ -21,9 +20,6 @@ export interface Origin {
 
 /** Called between records where a commit may come. */
 export type Pause = () => Promise<void>;
-
-/** What is kept of a row. */
-type Form = (row: string, headers: readonly { readonly value: Buffer | string | null }[]) => string;
 
 interface SnapshotRows {
   readonly shape: RowShape;
@@ -40,12 +36,11 @@ export interface TableTopicOptions {
   readonly database: string;
 }
 
-export class TableTopic implements Disposable {
+export class TableTopic {
   readonly topic: string;
   readonly #table: string;
   readonly #options: TableTopicOptions;
   readonly #source: string;
-  #kept: TopicRows | undefined;
 
   constructor(wanted: WantedTable, topic: string, options: TableTopicOptions) {
     this.topic = topic;
@@ -56,25 +51,8 @@ export class TableTopic implements Disposable {
     this.#source = JSON.stringify(source).slice(0, -1);
   }
 
-  /** Makes a copy of the topic's rows, which `change` keeps up to date. */
-  async keepRows(): Promise<void> {
-    if (this.#kept !== undefined) return;
-    const { context, writer } = this.#options;
-    context.log(
-      `an update of ${this.#table} omits a large value, so the connector reads ${this.topic}. REPLICA IDENTITY FULL avoids that`,
-    );
-    this.#kept = await this.#read((row) => row);
-    for (const { key, value } of writer.waiting(this.topic))
-      this.#kept.set(`${key}`, this.#rowOf(value?.toString()));
-  }
-
-  /** Returns false, and writes nothing, if a value is not known. With `usesTopic`, an omitted one comes from the kept rows. */
-  change(
-    shape: RowShape,
-    { after, before, kind }: RowChange,
-    origin: Origin,
-    usesTopic = false,
-  ): boolean {
+  /** Returns false, and writes nothing, if the change lacks a value. */
+  change(shape: RowShape, { after, before, kind }: RowChange, origin: Origin): boolean {
     const oldKey = before && shape.key(before);
     const oldRow = this.#options.format === "debezium" && before ? shape.row(before) : undefined;
     if (after === undefined) {
@@ -85,8 +63,7 @@ export class TableTopic implements Disposable {
     for (let at = 0; before !== undefined && at < after.length; at++)
       if (after[at] === UNCHANGED) after[at] = before[at] ?? UNCHANGED;
     const key = shape.key(after);
-    const row =
-      shape.row(after) ?? shape.row(after, usesTopic ? this.#kept?.get(oldKey ?? key) : undefined);
+    const row = shape.row(after);
     if (row === undefined) return false;
     const isMoved = oldKey !== undefined && oldKey !== key;
     if (isMoved) this.#delete(oldKey, oldRow, origin);
@@ -94,7 +71,6 @@ export class TableTopic implements Disposable {
     this.#put(
       key,
       isNew ? this.#value("c", origin, row) : this.#value("u", origin, row, oldRow),
-      row,
       shape.headers(after),
       origin,
     );
@@ -107,10 +83,7 @@ export class TableTopic implements Disposable {
    * must have all earlier changes, and none of its records may wait for a commit.
    */
   async replace(rows: SnapshotRows | undefined, origin: Origin, pause: Pause): Promise<void> {
-    // A new type can leave the JSON as it is, and a sink must still get the row.
-    const digest: Form = (row, headers) =>
-      hash("sha256", `${row}${headers.map(({ value }) => value)}`, "base64");
-    using stored = await this.#read(digest);
+    using stored = await this.#readDigests();
     const deleteRest = async (): Promise<void> => {
       for (const keys of stored.pages()) {
         for (const key of keys) this.#delete(key, key, origin);
@@ -134,24 +107,20 @@ export class TableTopic implements Disposable {
         const earlier = isEmpty ? undefined : stored.get(key);
         if (earlier !== undefined) stored.set(key, undefined);
         if (earlier === undefined || earlier !== digest(row, headers))
-          this.#put(key, this.#value("r", origin, row), row, headers, origin);
+          this.#put(key, this.#value("r", origin, row), headers, origin);
       }
       await pause();
     }
     if (!isRewritten) await deleteRest();
   }
 
-  [Symbol.dispose](): void {
-    this.#kept?.[Symbol.dispose]();
-  }
-
-  async #read(form: Form): Promise<TopicRows> {
+  async #readDigests(): Promise<RowDigests> {
     using stack = new DisposableStack();
-    const rows = stack.use(new TopicRows());
+    const rows = stack.use(new RowDigests());
     await readTopic(this.#options.context, this.topic, (records) => {
       for (const { headers, key, value } of records) {
         const row = this.#rowOf(value?.toString());
-        rows.set(`${key}`, row === undefined ? row : form(row, headers));
+        rows.set(`${key}`, row === undefined ? row : digest(row, headers));
       }
     });
     stack.move();
@@ -165,24 +134,17 @@ export class TableTopic implements Disposable {
 
   #delete(key: string, oldRow: string | undefined, origin: Origin): void {
     if (this.#options.format === "debezium")
-      this.#put(key, this.#value("d", origin, "null", oldRow), undefined, undefined, origin);
-    this.#put(key, null, undefined, undefined, origin);
+      this.#put(key, this.#value("d", origin, "null", oldRow), undefined, origin);
+    this.#put(key, null, undefined, origin);
   }
 
-  #put(
-    key: string,
-    value: string | null,
-    row: string | undefined,
-    headers: RecordInput["headers"],
-    origin: Origin,
-  ): void {
+  #put(key: string, value: string | null, headers: RecordInput["headers"], origin: Origin): void {
     const bytes = Buffer.byteLength(key) + (value === null ? 0 : Buffer.byteLength(value));
     if (bytes > RECORD_BYTES_MAX)
       throw stopped(
         `the row ${key.slice(0, 200)} of ${this.#table} takes ${bytes} bytes, and a record at most ${RECORD_BYTES_MAX}; list the table's other columns in columns`,
       );
     this.#options.writer.add(this.topic, { key, value, headers, timestamp: origin.timeMs }, bytes);
-    this.#kept?.set(key, row);
   }
 
   #value(op: string, { lsn, timeMs, xid }: Origin, after: string, before = "null"): string {

@@ -3,10 +3,9 @@ import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, TypeNames } from "./catalog.ts";
-import { fieldFacts, hasLabels, keptColumns, partFact, UNFINISHED } from "./core/facts.ts";
+import { fieldFacts, partFact } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
-import { LaterCatalog } from "./later-catalog.ts";
 import { Outbox } from "./outbox.ts";
 import { copiedColumns } from "./requirements.ts";
 import { keyFormOf, RowShape, type TypedColumn } from "./row-shape.ts";
@@ -14,6 +13,7 @@ import type { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey } from "./survey.ts";
 import { type Origin, type Pause, TableTopic } from "./table-topic.ts";
+import { Visibility } from "./visibility.ts";
 import type { Writer } from "./writer.ts";
 
 export interface TablesOptions {
@@ -34,31 +34,24 @@ export interface Description {
 }
 
 /** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
-type Route = {
-  readonly wanted: WantedTable;
-  readonly shape: RowShape;
-  /** Known from the first update that omits a value. */
-  isKept?: (column: string) => boolean;
-} | null;
+type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
 
-export class Tables implements Disposable {
+export class Tables {
   readonly writer: Writer;
   readonly #options: TablesOptions;
   readonly #types: TypeNames;
-  readonly #catalog: LaterCatalog;
+  readonly #visibility: Visibility;
   readonly #topics = new Map<WantedTable, TableTopic>();
   readonly #outbox: Outbox | undefined;
   readonly #columns = new Map<number, readonly TypedColumn[]>();
   readonly #routes = new Map<number, Route>();
-  /** The tables with updates that are left to a snapshot. */
-  readonly #merged = new Set<WantedTable>();
 
   constructor(options: TablesOptions) {
     const { client, context, server, settings, state, writer } = options;
     this.#options = options;
     this.writer = writer;
     this.#types = new TypeNames(client);
-    this.#catalog = new LaterCatalog(settings, client, context);
+    this.#visibility = new Visibility(client);
     const { format, name, tables } = settings;
     const isReserved = (topic: string): boolean =>
       /^connect\..+\.(?:state|status|dead-letters)$/.test(topic) ||
@@ -106,7 +99,7 @@ export class Tables implements Disposable {
 
   async describe(oid: number, { columns, partitions, xid }: Description): Promise<void> {
     const { state } = this.#options;
-    await this.#catalog.reach(xid);
+    await this.#visibility.reach(xid);
     this.#columns.set(oid, await this.#types.of(columns));
     this.#routes.delete(oid);
     const wanted = this.#wanted(oid);
@@ -119,34 +112,15 @@ export class Tables implements Disposable {
     if (facts.length !== stored.facts.length) state.set(keyOf(wanted), { ...stored, facts });
   }
 
-  /** Returns false if the change omits a large value, and must go to `complete`. */
-  change(change: RowChange, origin: Origin): boolean {
+  change(change: RowChange, origin: Origin): void {
     const route = this.#route(change.oid);
-    if (route === null) return true;
+    if (route === null) return;
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
-    if (topic !== undefined) return topic.change(shape, change, origin);
-    if (change.kind === "insert")
-      this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
-    return true;
-  }
-
-  /** Takes the omitted values from the topic, unless a migration may have changed them without logging that. */
-  async complete(change: RowChange, origin: Origin): Promise<void> {
-    const { context, state } = this.#options;
-    const route = this.#route(change.oid)!;
-    const { shape, wanted } = route;
-    const topic = this.#topics.get(wanted)!;
-    const stored = state.get(keyOf(wanted))!;
-    if (await this.#areKept(route, shape.omitted(change.after!), stored.facts)) {
-      await topic.keepRows();
-      if (topic.change(shape, change, origin, true)) return;
-    }
-    if (!this.#merged.has(wanted))
-      context.log(`updates of ${stored.name} omit large values, and are left to its next snapshot`);
-    this.#merged.add(wanted);
-    // The update may have changed another large value, so no later one may use the topic's.
-    state.set(keyOf(wanted), { ...stored, facts: [] });
+    if (topic === undefined) {
+      if (change.kind === "insert")
+        this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
+    } else if (!topic.change(shape, change, origin)) this.#leaveToSnapshot(wanted);
   }
 
   async truncate(oids: readonly number[], origin: Origin, pause: Pause): Promise<void> {
@@ -198,8 +172,7 @@ export class Tables implements Disposable {
       }
     } else {
       // From the first record on, the topic gets every change, also if the snapshot is interrupted.
-      const facts = claim.facts.length > 0 ? [...new Set([...claim.facts, UNFINISHED])] : [];
-      state.set(keyOf(wanted), { ...stored, facts });
+      state.set(keyOf(wanted), stored);
       const shape = new RowShape(typed, { key, format: settings.format });
       await topic.replace(
         { shape, batches, hasLooseKey: table.hasLooseKey },
@@ -209,25 +182,19 @@ export class Tables implements Disposable {
     }
     const facts = [...factsOf(settings, wanted, table, found).keys()];
     state.set(keyOf(wanted), { ...stored, facts });
-    this.#merged.delete(wanted);
-    this.#catalog.forget(wanted);
     this.#routes.clear();
     context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
   }
 
-  [Symbol.dispose](): void {
-    for (const topic of this.#topics.values()) topic[Symbol.dispose]();
-  }
-
-  async #areKept(route: Route & {}, columns: string[], facts: readonly string[]): Promise<boolean> {
-    if (facts.length === 0) return false;
-    const judge = async () => keptColumns(facts, await this.#catalog.factsOf(route.wanted));
-    route.isKept ??= await judge();
-    if (columns.every(route.isKept) && !columns.some((name) => hasLabels(facts, name))) return true;
-    // The last look at the catalog may be older than the stored facts.
-    this.#catalog.forget(route.wanted);
-    route.isKept = await judge();
-    return columns.every(route.isKept);
+  /** PostgreSQL has not logged the whole row, and a value from anywhere else could make a row that never existed. */
+  #leaveToSnapshot(wanted: WantedTable): void {
+    const { context, state } = this.#options;
+    const stored = state.get(keyOf(wanted))!;
+    if (stored.facts.length === 0) return;
+    context.log(
+      `PostgreSQL logged updates of ${stored.name} without their large values, while it or a partition lacked REPLICA IDENTITY FULL. A snapshot will write those rows as they are now`,
+    );
+    state.set(keyOf(wanted), { ...stored, facts: [] });
   }
 
   #wanted(oid: number): WantedTable | undefined {

@@ -36,10 +36,6 @@ export class Writer {
     this.bytes += bytes + RECORD_BYTES;
   }
 
-  waiting(topic: string): readonly RecordInput[] {
-    return this.#records.get(topic) ?? [];
-  }
-
   remove(topic: string, records: ReadonlySet<RecordInput>): void {
     this.#records.set(
       topic,

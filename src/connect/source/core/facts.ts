@@ -34,36 +34,6 @@ export function partFact(oid: number): string {
   return `part ${oid}`;
 }
 
-/** No table has this fact, so it asks for a snapshot. */
-export const UNFINISHED = "unfinished";
-
-/**
- * Tells whether the facts prove that the topic's rows still have a column's values. The facts of the whole table,
- * such as its files, must hold, and those of the column. A column that only the stream has described needs all
- * facts to hold, and such a partition must be as it was created.
- */
-export function keptColumns(stored: readonly string[], now: Facts): (name: string) => boolean {
-  const [surveyed, changed] = [new Set<string>(), new Set<string>()];
-  const files = new Set(stored.map((fact) => /^file (\d+)/.exec(fact)?.[1]));
-  let allHold = true;
-  for (const fact of stored) {
-    const [, kind, name] = /^(column|field|labels) \d+ \S+ (.*)/s.exec(fact) ?? [];
-    const part = /^part (\d+)/.exec(fact)?.[1];
-    if (kind === "column") surveyed.add(name!);
-    if (part !== undefined && !files.has(part) && !now.has(`original ${part}`)) return () => false;
-    if (now.has(fact) || fact === UNFINISHED) continue;
-    allHold = false;
-    if (name !== undefined) changed.add(name);
-    else if (!/^(?:dropped|left out) /.test(fact)) return () => false;
-  }
-  return (name) => (surveyed.has(name) ? !changed.has(name) : allHold);
-}
-
-/** An enum's value can be renamed without a word in the stream. */
-export function hasLabels(facts: readonly string[], column: string): boolean {
-  return facts.some((fact) => fact.startsWith("labels ") && fact.endsWith(` ${column}`));
-}
-
 export function judgeFacts(
   stored: TableState | undefined,
   facts: Facts,

@@ -1,7 +1,16 @@
-/** The newest row of each key of a topic, in a temporary file, so that no table is too large for memory. */
+/** The digest of the newest row of each key of a topic, in a temporary file, so that no table is too large for memory. */
+import { hash } from "node:crypto";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 
-export class TopicRows implements Disposable {
+/** The headers count, because a new type can leave the JSON as it is, and a sink must still get the row. */
+export function digest(
+  row: string,
+  headers: readonly { readonly value: Buffer | string | null }[],
+): string {
+  return hash("sha256", `${row}${headers.map(({ value }) => value)}`, "base64");
+}
+
+export class RowDigests implements Disposable {
   /** SQLite unlinks the file at once, so a killed process leaves nothing behind. */
   readonly #database = new DatabaseSync("");
   readonly #get: StatementSync;
@@ -12,20 +21,20 @@ export class TopicRows implements Disposable {
   constructor() {
     const database = this.#database;
     database.exec(`PRAGMA journal_mode = OFF; PRAGMA cache_size = -8192;
-      CREATE TABLE rows (key TEXT PRIMARY KEY, row TEXT) WITHOUT ROWID; BEGIN`);
-    this.#get = database.prepare("SELECT row FROM rows WHERE key = ?");
+      CREATE TABLE rows (key TEXT PRIMARY KEY, digest TEXT) WITHOUT ROWID; BEGIN`);
+    this.#get = database.prepare("SELECT digest FROM rows WHERE key = ?");
     this.#set = database.prepare("INSERT OR REPLACE INTO rows VALUES (?, ?)");
     this.#take = database.prepare("DELETE FROM rows WHERE key = ?");
     this.#first = database.prepare("SELECT key FROM rows WHERE key > ? ORDER BY key LIMIT 5000");
   }
 
   get(key: string): string | undefined {
-    return this.#get.get(key)?.["row"] as string | undefined;
+    return this.#get.get(key)?.["digest"] as string | undefined;
   }
 
-  set(key: string, row: string | undefined): void {
-    if (row === undefined) this.#take.run(key);
-    else this.#set.run(key, row);
+  set(key: string, digest: string | undefined): void {
+    if (digest === undefined) this.#take.run(key);
+    else this.#set.run(key, digest);
   }
 
   /** The keys, in pages. */

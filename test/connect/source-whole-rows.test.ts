@@ -1,0 +1,145 @@
+import { expect, it } from "vitest";
+import { textOf } from "../tidy/source-files.ts";
+import { DEFAULT_IDENTITY, sourceCase } from "./source-support.ts";
+import { useWorld } from "./support.ts";
+
+const world = useWorld();
+const docs = { tables: ["docs"] };
+/** Too large for its row, and not compressible. */
+const LARGE = "(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 400) i)";
+const DOCS = "CREATE TABLE docs (id int PRIMARY KEY, n int, body text)";
+const PARTITIONED = `${DOCS} PARTITION BY LIST (id); CREATE TABLE one PARTITION OF docs FOR VALUES IN (1);
+  ALTER TABLE docs REPLICA IDENTITY FULL; ALTER TABLE one REPLICA IDENTITY FULL;
+  INSERT INTO docs VALUES (1, 0, 'old' || ${LARGE})`;
+
+type Case = Awaited<ReturnType<typeof sourceCase>>;
+
+/** A row's versions, each as the start of its large value and its number. */
+async function versions(test: Case, id: number): Promise<string[]> {
+  const rows = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
+  return rows
+    .filter((row) => row?.id === id)
+    .map(({ body, doc, n }) => (body ?? doc).slice(0, 3) + n);
+}
+
+it.each(["row", "debezium"])(
+  "keeps a large value that an update leaves, as a %s",
+  async (format) => {
+    const schema = `${DOCS}; INSERT INTO docs VALUES (1, 0, ${LARGE})`;
+    const test = await sourceCase(world, schema, { ...docs, format });
+    const run = await test.follow();
+    const [{ body }] = await test.sql("SELECT body FROM docs");
+    await test.sql(
+      "UPDATE docs SET n = 1; UPDATE docs SET body = 'x' || body; UPDATE docs SET n = 2; UPDATE docs SET id = 2",
+    );
+    await test.untilLines(run, "docs", 6);
+    const values = (await test.records("docs")).map(({ value }) => JSON.parse(`${value}`));
+    expect(values.filter((each) => each?.op !== "d").map((each) => each?.after ?? each)).toEqual([
+      { id: 1, n: 0, body },
+      { id: 1, n: 1, body },
+      { id: 1, n: 1, body: `x${body}` },
+      { id: 1, n: 2, body: `x${body}` },
+      null,
+      { id: 2, n: 2, body: `x${body}` },
+    ]);
+  },
+);
+
+it("writes every update of a large row, whatever migrations the backlog has", async () => {
+  const test = await sourceCase(world, PARTITIONED, docs);
+  await (await test.follow()).stop();
+  for (const migration of [
+    "VACUUM FULL docs",
+    `CREATE TABLE two (LIKE docs); INSERT INTO two VALUES (2, 0, ${LARGE}); ALTER TABLE docs ATTACH PARTITION two DEFAULT`,
+    "DROP TABLE two",
+    "ALTER TABLE docs RENAME body TO doc",
+    "ALTER TABLE docs ALTER doc TYPE jsonb USING to_jsonb('new' || doc)",
+    `ALTER TABLE docs DETACH PARTITION one; UPDATE one SET doc = to_jsonb('out' || ${LARGE});
+      ALTER TABLE docs ATTACH PARTITION one FOR VALUES IN (1)`,
+  ]) {
+    await test.sql(migration);
+    await test.sql(
+      "UPDATE docs SET n = n + 1 WHERE id = 1; UPDATE docs SET n = n + 1 WHERE id = 1",
+    );
+  }
+  await test.follow();
+  expect((await versions(test, 1)).join(" ")).toBe(
+    "old0 old1 old2 old3 old4 old5 old6 old7 old8 new9 new10 out11 out12",
+  );
+});
+
+it("stops at a partition that does not log whole rows, and then leaves only its incomplete updates to a snapshot", async () => {
+  const test = await sourceCase(world, DEFAULT_IDENTITY + PARTITIONED, docs);
+  const first = await test.follow();
+  expect(first.stderr).toContain("does not inherit REPLICA IDENTITY FULL");
+  await first.stop();
+  await test.sql(`CREATE TABLE two PARTITION OF docs DEFAULT; INSERT INTO docs VALUES (2, 0, 'two' || ${LARGE});
+    UPDATE docs SET n = 1; UPDATE docs SET n = 2`);
+  // The error's code comes before the SQL, so that the line can be copied.
+  const statement = /\(CONNECTOR_STOPPED\)\n {4}(.*)/.exec(await test.refusal())![1]!;
+  expect(statement).toBe('ALTER TABLE "public"."two" REPLICA IDENTITY FULL;');
+  await test.sql(statement);
+  const run = await test.follow();
+  expect(run.stderr).toContain("without their large values");
+  expect([await versions(test, 1), await versions(test, 2)]).toEqual([
+    ["old0", "old1", "old2"],
+    ["two0", "two2"],
+  ]);
+});
+
+it("goes on through new partitions with the manual's trigger", async () => {
+  const [trigger] = /CREATE FUNCTION inherit_identity[^`]*/.exec(
+    textOf("docs/connect-postgres.md"),
+  )!;
+  const test = await sourceCase(world, DEFAULT_IDENTITY + PARTITIONED, docs);
+  await test.sql(trigger);
+  const run = await test.follow();
+  await test.sql(`CREATE TABLE two PARTITION OF docs FOR VALUES IN (2); INSERT INTO docs VALUES (2, 0, 'two' || ${LARGE});
+    CREATE TABLE three (LIKE docs); ALTER TABLE docs ATTACH PARTITION three DEFAULT; INSERT INTO docs VALUES (3, 0, 'new' || ${LARGE});
+    UPDATE docs SET n = 1; UPDATE docs SET n = 2`);
+  await test.untilEqual(run, "docs");
+  expect([await versions(test, 2), await versions(test, 3)]).toEqual([
+    ["two0", "two1", "two2"],
+    ["new0", "new1", "new2"],
+  ]);
+});
+
+it("prints no SQL that would make the application's updates fail", async () => {
+  const test = await sourceCase(world, DEFAULT_IDENTITY + DOCS, docs);
+  const [{ isNew }] = await test.sql(
+    `SELECT current_setting('server_version_num')::int >= 180000 AS "isNew"`,
+  );
+  const stored = "ALTER TABLE docs ADD twice int GENERATED ALWAYS AS (2 * n) STORED;";
+  const causes = [
+    "CREATE PUBLICATION other FOR TABLE docs (id, n)",
+    "CREATE PUBLICATION other FOR TABLE docs (id, n) WITH (publish = 'insert')",
+    "CREATE PUBLICATION other FOR ALL TABLES",
+    `${stored} CREATE PUBLICATION other FOR ALL TABLES`,
+    `${stored} CREATE PUBLICATION other FOR TABLES IN SCHEMA public`,
+    `${stored} CREATE PUBLICATION other FOR TABLE docs`,
+    ...(isNew
+      ? [
+          `${stored} CREATE PUBLICATION other FOR TABLE docs WITH (publish_generated_columns = stored)`,
+          "ALTER TABLE docs ADD twice int GENERATED ALWAYS AS (2 * n); CREATE PUBLICATION other FOR TABLE docs",
+        ]
+      : []),
+  ];
+  const outcomes = new Set<boolean>();
+  for (const cause of causes) {
+    await test.sql(cause);
+    const { code, stdout } = await test.command(test.file, "--check");
+    const fails = await test
+      .sql("BEGIN; ALTER TABLE docs REPLICA IDENTITY FULL; UPDATE docs SET n = 1; ROLLBACK")
+      .then(
+        () => false,
+        () => true,
+      );
+    outcomes.add(fails);
+    expect(
+      [code, stdout.includes("its updates fail"), stdout.includes("IDENTITY FULL;")],
+      cause,
+    ).toEqual([3, fails, !fails]);
+    await test.sql("DROP PUBLICATION other; ALTER TABLE docs DROP IF EXISTS twice");
+  }
+  expect(outcomes.size).toBe(2);
+});

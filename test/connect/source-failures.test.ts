@@ -306,7 +306,8 @@ it("continues from a state as the first release with connectors stored it", asyn
   if (version >= 180_000)
     await test.sql(`ALTER PUBLICATION ${test.slot} SET (publish_generated_columns = stored)`);
   const [found] =
-    await test.sql(`SELECT lsn - '0/0' AS lsn, system_identifier::text AS system, c.oid, relfilenode, r.oid AS entry, p.xmin AS revision
+    await test.sql(`SELECT lsn - '0/0' AS lsn, system_identifier::text AS system, c.oid, relfilenode, r.oid AS entry, p.xmin AS revision,
+      (SELECT oid FROM pg_constraint WHERE conname = 'items_pkey') AS key
     FROM pg_create_logical_replication_slot('${test.slot}', 'pgoutput'), pg_control_system(), pg_class c, pg_publication_rel r, pg_publication p WHERE relname = 'items'`);
   const configs = { "cleanup.policy": "compact" };
   const [topic] = await world.admin.createTopics([
@@ -317,7 +318,7 @@ it("continues from a state as the first release with connectors stored it", asyn
     `table ${found.oid} ${found.entry} ${found.revision}`,
     `topic ${topic!.id}.0 row`,
     "partitions 1",
-    "key id integer",
+    `key ${found.key} id integer`,
     "column 1 23 id",
     "column 2 25 n",
     `file ${found.oid} ${found.relfilenode} `,

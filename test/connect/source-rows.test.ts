@@ -139,6 +139,9 @@ it("follows migrations that are undone at once", async () => {
       ALTER TYPE $t_kind RENAME VALUE 'open' TO 'new';`,
     dropped: `${added} DROP TABLE $t_2;`,
     emptied: `${added} COMMIT; TRUNCATE $t_2;`,
+    unborn: `${added} TRUNCATE $t_2;`,
+    keyless: `ALTER TABLE $t DROP CONSTRAINT $t_pkey; INSERT INTO $t VALUES (1, 'twin');
+      DELETE FROM $t WHERE a = 'twin'; ALTER TABLE $t ADD PRIMARY KEY (id);`,
   };
   const tables = Object.keys(migrations);
   const schema = `CREATE TYPE $t_kind AS ENUM ('new');
@@ -156,6 +159,37 @@ it("follows migrations that are undone at once", async () => {
     );
     await test.untilEqual(run, table);
   }
+});
+
+it("follows changes of the types inside a column's type", async () => {
+  const schema = `CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN feeling AS mood; CREATE TYPE pair AS (a text, b feeling[]);
+    CREATE TABLE items (id int PRIMARY KEY, pair pair); INSERT INTO items VALUES (1, '(x,{ok})')`;
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  const run = await test.follow();
+  await test.sql("ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'");
+  await test.untilLines(run, "items", 2);
+  await test.sql("ALTER TYPE pair DROP ATTRIBUTE a");
+  await test.untilLines(run, "items", 3);
+  const rows = (await test.records("items")).map(({ value }) => JSON.parse(`${value}`).pair);
+  expect(rows).toEqual(["(x,{ok})", "(x,{fine})", "({fine})"]);
+});
+
+it("has a listed column in every change around its rename, and no other column", async () => {
+  const schema = "CREATE TABLE items (id int PRIMARY KEY, a text, secret text)";
+  const listing = (name: string) => ({ tables: [{ table: "items", columns: ["id", name] }] });
+  const test = await sourceCase(world, schema, listing("a"));
+  const first = await test.follow();
+  await test.sql(`INSERT INTO items VALUES (1, 'x', 's'); ALTER TABLE items RENAME a TO b;
+    ALTER TABLE items RENAME secret TO c; UPDATE items SET b = 'y'`);
+  await first.until("it stops", () => first.stderr.includes("CONNECTOR_STOPPED"));
+  await test.sql("ALTER TABLE items RENAME c TO a; UPDATE items SET b = 'z'");
+  test.describe(listing("b"));
+  await test.follow();
+  expect(await test.lines("items")).toEqual([
+    '{"id":1} {"id":1,"a":"x"}',
+    '{"id":1} {"id":1,"b":"y"}',
+    '{"id":1} {"id":1,"b":"z"}',
+  ]);
 });
 
 it("writes a row above a megabyte, and stops at one above the limit until its column is left out", async () => {

@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { textOf } from "../tidy/source-files.ts";
 import { DEFAULT_IDENTITY, sourceCase } from "./source-support.ts";
 import { useWorld } from "./support.ts";
 
@@ -80,19 +79,23 @@ it("stops at a partition that does not log whole rows, and then leaves only its 
   expect(statement).toBe('ALTER TABLE "public"."two" REPLICA IDENTITY FULL;');
   await test.sql(statement);
   const run = await test.follow();
-  expect(run.stderr).toContain("without their large values");
+  expect(run.stderr).toContain("without all their values");
   expect([await versions(test, 1), await versions(test, 2)]).toEqual([
     ["old0", "old1", "old2"],
     ["two0", "two2"],
   ]);
 });
 
-it("goes on through new partitions with the manual's trigger", async () => {
-  const [trigger] = /CREATE FUNCTION inherit_identity[^`]*/.exec(
-    textOf("docs/connect-postgres.md"),
-  )!;
+it("goes on through new partitions, and refuses a virtual column, with the trigger that it prints", async () => {
   const test = await sourceCase(world, DEFAULT_IDENTITY + PARTITIONED, docs);
-  await test.sql(trigger);
+  const { stdout } = await test.command(test.file, "--check");
+  await test.sql(stdout.match(/^ {4}.*/gm)!.join("\n"));
+  // A trigger that fired once for each partition within itself would exceed the stack.
+  const [{ lacking }] = await test.sql(`CREATE TABLE wide (id int) PARTITION BY LIST (id);
+    ${Array.from({ length: 800 }, (_, id) => `CREATE TABLE wide_${id} PARTITION OF wide FOR VALUES IN (${id});`).join("")}
+    ALTER TABLE wide REPLICA IDENTITY FULL;
+    SELECT count(*)::int AS lacking FROM pg_class WHERE relname LIKE 'wide%' AND relreplident <> 'f'`);
+  expect(lacking).toBe(0);
   const run = await test.follow();
   await test.sql(`CREATE TABLE two PARTITION OF docs FOR VALUES IN (2); INSERT INTO docs VALUES (2, 0, 'two' || ${LARGE});
     CREATE TABLE three (LIKE docs); ALTER TABLE docs ATTACH PARTITION three DEFAULT; INSERT INTO docs VALUES (3, 0, 'new' || ${LARGE});
@@ -102,6 +105,29 @@ it("goes on through new partitions with the manual's trigger", async () => {
     ["two0", "two1", "two2"],
     ["new0", "new1", "new2"],
   ]);
+  expect(run.stderr).not.toContain("trigger");
+  await expect(
+    test.sql("ALTER TABLE docs ADD twice int GENERATED ALWAYS AS (2 * n)"),
+  ).rejects.toThrow(/write STORED|syntax error/);
+});
+
+it("repairs the topic after another replica identity, and invents no key and no old value", async () => {
+  const schema = `CREATE TABLE docs (id int PRIMARY KEY, n int NOT NULL UNIQUE); INSERT INTO docs VALUES (1, 1), (2, 2), (3, 3), (4, 4)`;
+  const test = await sourceCase(world, schema, { ...docs, format: "debezium" });
+  await (await test.follow()).stop();
+  await test.sql(`ALTER TABLE docs REPLICA IDENTITY DEFAULT; DELETE FROM docs WHERE id = 4;
+    ALTER TABLE docs REPLICA IDENTITY USING INDEX docs_n_key; DELETE FROM docs WHERE id = 1; UPDATE docs SET id = 20 WHERE id = 2;
+    ALTER TABLE docs REPLICA IDENTITY FULL`);
+  const run = test.start();
+  await run.until("a snapshot", () => /has read 2 rows[^$]*following/.test(run.stderr));
+  const records = await test.records("docs");
+  const latest = new Map(
+    records.map(({ key, value }) => [JSON.parse(`${key}`).id, value !== null]),
+  );
+  expect(Object.fromEntries(latest)).toEqual({ 1: false, 2: false, 3: true, 4: false, 20: true });
+  expect(records.flatMap(({ value }) => JSON.parse(`${value}`)?.before ?? [])).toEqual(
+    [4, 1, 2].map((id) => ({ id })),
+  );
 });
 
 it("prints no SQL that would make the application's updates fail", async () => {
@@ -136,7 +162,11 @@ it("prints no SQL that would make the application's updates fail", async () => {
       );
     outcomes.add(fails);
     expect(
-      [code, stdout.includes("its updates fail"), stdout.includes("IDENTITY FULL;")],
+      [
+        code,
+        stdout.includes('refuses the updates of "public"."docs" while it has both'),
+        stdout.includes("IDENTITY FULL;"),
+      ],
       cause,
     ).toEqual([3, fails, !fails]);
     await test.sql("DROP PUBLICATION other; ALTER TABLE docs DROP IF EXISTS twice");

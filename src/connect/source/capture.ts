@@ -8,10 +8,12 @@ import { inAttempt } from "../runner.ts";
 import { BATCH_BYTES_MAX, ensureTopics } from "../topics.ts";
 import { readServer } from "./catalog.ts";
 import { Changes, PART_BYTES } from "./changes.ts";
+import { namesSince } from "./core/column-names.ts";
 import { judgeFacts } from "./core/facts.ts";
 import { OTHER_HISTORY, whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import { Replication } from "./replication.ts";
+import { copiedColumns } from "./requirements.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import {
@@ -127,13 +129,18 @@ export class Capture {
       const { facts, verdict } = this.#judge(wanted, found);
       const key = keyOf(wanted);
       const [name, stored] = [quoteTable(wanted), state.get(key)];
-      const { keyForm, oid } = found.tables.get(name)!;
+      const table = found.tables.get(name)!;
+      const { keyForm, oid } = table;
       const partitionsCount =
         found.topics.find((each) => each.name === wanted.topic)?.partitions.length ?? 0;
       const isSameTable = stored?.oid === oid || stored?.name === name;
       // This claims the topic in a commit before its first records, which stay in the log if they are aborted.
       if (!isSameTable || stored.keyForm !== keyForm || stored.partitionsCount !== partitionsCount)
         state.set(key, { oid, name, keyForm, partitionsCount, key: [], facts: [] });
+      else if (stored.names !== undefined) {
+        const listed = stored.oid === oid ? copiedColumns(wanted, table, found.server.version) : [];
+        state.set(key, { ...stored, names: namesSince(stored.names, listed) });
+      }
       if (verdict === "grown") state.set(key, { ...state.get(key)!, facts: [...facts.keys()] });
     }
     return found;

@@ -7,6 +7,11 @@ import { type Column, parseLsn } from "./core/pgoutput.ts";
 import type { Server } from "./core/position.ts";
 import { keyFormOf, type TypedColumn } from "./row-shape.ts";
 
+/** From this version on, stored generated columns can be published. They must be, if the identity is FULL. */
+export const GENERATED_VERSION = 18;
+/** The event trigger that keeps migrations from breaking whole rows. */
+export const GUARD = "ottla_whole_rows";
+
 export interface CatalogTable extends TableName {
   readonly oid: number;
   /** `r` is a table, and `p` a partitioned one. */
@@ -17,6 +22,8 @@ export interface CatalogTable extends TableName {
   readonly hasRowSecurity: boolean;
   readonly key: readonly string[];
   readonly keyForm: string;
+  /** Changes if the key is dropped and added again. Meanwhile, two rows may have shared a key. */
+  readonly keyOid: number | null;
   readonly isKeyDeferrable: boolean;
   readonly hasLooseKey: boolean;
   readonly droppedColumnsCount: number;
@@ -34,8 +41,8 @@ export interface CatalogColumn extends Column {
   readonly generated: string;
   /** Whether it was added with a default that the older rows take without storing it. */
   readonly hasMissing: boolean;
-  /** Of an enum. Each changes when its value is renamed. */
-  readonly labels: readonly string[];
+  /** The enums' values and the composite types' attributes in its type. Each changes when it is altered. */
+  readonly members: readonly string[];
 }
 
 export interface Part extends TableName {
@@ -51,6 +58,8 @@ export interface Part extends TableName {
   readonly estimatedRows: number;
 }
 
+const FIRST_USER_OID = 16_384;
+
 const TABLES = (names: string): string => `
 SELECT json_build_object(
   'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'kind', c.relkind,
@@ -60,7 +69,7 @@ SELECT json_build_object(
   'hasRowSecurity', row_security_active(c.oid),
   'key', ARRAY(SELECT attname FROM unnest(k.conkey) WITH ORDINALITY AS u (number, place)
     JOIN pg_attribute ON attrelid = c.oid AND attnum = number ORDER BY place),
-  'isKeyDeferrable', coalesce(k.condeferrable, false),
+  'keyOid', k.oid::int8, 'isKeyDeferrable', coalesce(k.condeferrable, false),
   'hasLooseKey', ${looseColumnsSql("i.indrelid = c.oid AND i.indisprimary")} <> '{}',
   'droppedColumnsCount', (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attisdropped),
   'ancestors', ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid),
@@ -75,7 +84,15 @@ SELECT json_build_object(
       'name', a.attname, 'number', a.attnum, 'typeOid', a.atttypid::int8, 'typeModifier', a.atttypmod,
       'generated', a.attgenerated,
       'hasMissing', EXISTS (SELECT FROM pg_attribute m WHERE m.attrelid = ANY (tree.oids) AND m.attname = a.attname AND m.atthasmissing),
-      'labels', ARRAY(SELECT e.oid || '.' || e.xmin FROM pg_type t JOIN pg_enum e ON e.enumtypid IN (t.oid, t.typelem, t.typbasetype) WHERE t.oid = a.atttypid ORDER BY e.oid))
+      'members', ARRAY(WITH RECURSIVE types (oid) AS (
+          SELECT a.atttypid WHERE a.atttypid >= ${FIRST_USER_OID}
+          UNION SELECT inside FROM types JOIN pg_type t USING (oid), unnest(ARRAY[t.typelem, t.typbasetype]
+            || ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = t.typrelid)
+            || ARRAY(SELECT rngsubtype FROM pg_range WHERE t.oid IN (rngtypid, rngmultitypid))) AS inside
+          WHERE inside >= ${FIRST_USER_OID})
+        SELECT e.oid || '.' || e.xmin FROM pg_enum e WHERE enumtypid = ANY (ARRAY(TABLE types))
+        UNION ALL SELECT m.attnum || '.' || m.xmin FROM pg_attribute m
+          WHERE m.attrelid = ANY (ARRAY(SELECT typrelid FROM types JOIN pg_type USING (oid))) ORDER BY 1))
     FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum),
   'parts', ARRAY(SELECT json_build_object(
       'oid', p.oid::int8, 'schema', s.nspname, 'name', p.relname, 'kind', p.relkind,
@@ -150,6 +167,7 @@ export interface CatalogServer extends Server {
   readonly isStandby: boolean;
   readonly mayReplicate: boolean;
   readonly mayCreate: boolean;
+  readonly hasGuard: boolean;
   readonly walLevel: string;
   readonly slotsCount: number;
   readonly slotsMax: number;
@@ -164,6 +182,7 @@ export async function readServer(client: Client, slotName: string): Promise<Cata
       EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND (rolsuper OR rolreplication)
         OR rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER')) AS "mayReplicate",
       has_database_privilege(current_database(), 'CREATE') AS "mayCreate", wal::text,
+      EXISTS (SELECT FROM pg_event_trigger WHERE evtname = '${GUARD}') AS "hasGuard",
       (SELECT json_build_object('confirmed', coalesce(confirmed_flush_lsn, '0/0'), 'isActive', active,
           'isLost', coalesce(wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL, false),
           'isOfDatabase', database IS NOT DISTINCT FROM current_database(), 'heldBytes', wal - restart_lsn)
@@ -172,6 +191,14 @@ export async function readServer(client: Client, slotName: string): Promise<Cata
   const { slot, wal, ...server } = rows[0];
   const confirmed = slot === null ? undefined : { ...slot, confirmedLsn: parseLsn(slot.confirmed) };
   return { ...server, walLsn: parseLsn(wal), slot: confirmed };
+}
+
+export async function isAnyEmpty(client: Client, oids: readonly number[]): Promise<boolean> {
+  const { rows } = await client.query(
+    "SELECT FROM unnest($1::oid[]) AS oid WHERE pg_relation_size(oid) = 0",
+    [oids],
+  );
+  return rows.length > 0;
 }
 
 interface CatalogType {

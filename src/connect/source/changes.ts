@@ -1,6 +1,12 @@
 /** Follows the replication stream, and commits whole transactions with the position after them. */
 import type { Context } from "../connector.ts";
-import { type Begin, type Message, type RowChange, unixMsOf } from "./core/pgoutput.ts";
+import {
+  type Begin,
+  type Message,
+  type Relation,
+  type RowChange,
+  unixMsOf,
+} from "./core/pgoutput.ts";
 import { type LastTransaction, type Position, Repeats } from "./core/position.ts";
 import type { Replication } from "./replication.ts";
 import type { SourceState } from "./state.ts";
@@ -60,7 +66,7 @@ export class Changes {
 
   /** Returns, with everything committed, before the first commit from `untilLsn` on, or between transactions once `isDue`. */
   async follow(untilLsn: number, isDue: () => boolean): Promise<void> {
-    const { otherHistory, replication, tables } = this.#options;
+    const { otherHistory, replication } = this.#options;
     for (;;) {
       if (this.#open === undefined && isDue()) break;
       if (this.#at === this.#messages.length) {
@@ -82,14 +88,7 @@ export class Changes {
           this.#begin(message);
           break;
         case "relation":
-          // A partition's description follows its table's.
-          if (previous?.kind === "relation" && !tables.has(message.oid))
-            this.#descriptions.get(previous.oid)?.partitions.push(message.oid);
-          this.#descriptions.set(message.oid, {
-            columns: message.columns,
-            partitions: [],
-            xid: this.#open!.begin.xid,
-          });
+          this.#noteRelation(message, previous);
           break;
         case "commit":
           // All that arrived during the last commit shares the next one.
@@ -128,6 +127,18 @@ export class Changes {
     this.#committedMs = performance.now();
     if (this.#last !== null)
       this.currentAtMs = Math.max(this.currentAtMs, unixMsOf(this.#last.timeUs));
+  }
+
+  #noteRelation({ columns, logsWholeRows, oid }: Relation, previous: Message | undefined): void {
+    // A partition's description follows its table's.
+    const isPartition = previous?.kind === "relation" && !this.#options.tables.has(oid);
+    const table = isPartition ? this.#descriptions.get(previous.oid) : undefined;
+    if (table !== undefined) {
+      table.partitions.push(oid);
+      table.logsWholeRows &&= logsWholeRows;
+    }
+    const { xid } = this.#open!.begin;
+    this.#descriptions.set(oid, { columns, logsWholeRows, partitions: [], xid });
   }
 
   async #describe(oid: number): Promise<void> {

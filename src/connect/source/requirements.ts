@@ -2,12 +2,17 @@
 import { escapeIdentifier } from "pg";
 import { advice, type Finding, problem } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import type { CatalogColumn, CatalogServer, CatalogTable, Publication } from "./catalog.ts";
+import {
+  type CatalogColumn,
+  type CatalogServer,
+  type CatalogTable,
+  GENERATED_VERSION,
+  type Publication,
+} from "./catalog.ts";
 import type { WantedTable } from "./format.ts";
+import { wholeRowFindings } from "./whole-rows.ts";
 
 export const OLDEST_VERSION = 15;
-/** From this version on, stored generated columns can be published. They must be, if the identity is FULL. */
-const GENERATED_VERSION = 18;
 
 export function serverFindings(server: CatalogServer): Finding[] {
   const { slot, slotsCount, slotsMax, user, version, walLevel } = server;
@@ -48,8 +53,9 @@ export function copiedColumns(
 export function tableFindings(
   wanted: WantedTable,
   table: CatalogTable | undefined,
-  { user, version }: CatalogServer,
+  server: CatalogServer,
 ): Finding[] {
+  const { user, version } = server;
   const name = quoteTable(wanted);
   const role = escapeIdentifier(user);
   const isOutbox = wanted.topic === undefined;
@@ -64,7 +70,7 @@ export function tableFindings(
   if (!/[rp]/.test(table.kind)) return [problem(`${name} is not a table`)];
   need(
     table.key.length > 0,
-    `${name} has no primary key, which its records need as their key`,
+    `${name} has no primary key, which its records need as their key. If it had one, add that again. Otherwise it needs a new one`,
     `ALTER TABLE ${name} ADD COLUMN ${copied.includes("id") ? "row_id" : "id"} bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY; -- or use columns that it has`,
   );
   need(
@@ -119,7 +125,7 @@ export function tableFindings(
   }
   // An outbox needs only its insertions, which are always whole.
   if (!isOutbox || table.parts.some(({ identity }) => identity !== "d"))
-    findings.push(...wholeRowFindings(table));
+    findings.push(...wholeRowFindings(table, server));
   const left = table.columns.filter(
     (column) => !copied.includes(column.name) && wanted.columns === undefined,
   );
@@ -127,47 +133,6 @@ export function tableFindings(
     findings.push(
       advice(
         `PostgreSQL does not replicate the generated columns of ${name}, so its records lack ${left.map((column) => column.name).join(", ")}`,
-      ),
-    );
-  return findings;
-}
-
-/**
- * Only with the identity FULL does an update have the large values that it leaves unchanged. The
- * connector does not set it, because that locks the table.
- */
-function wholeRowFindings(table: CatalogTable): Finding[] {
-  const name = quoteTable(table);
-  const virtual = table.columns.find(({ generated }) => generated === "v");
-  const [partial] = table.partialPublications;
-  const conflict = `${name} needs REPLICA IDENTITY FULL, but with that its updates fail, because`;
-  if (virtual !== undefined)
-    return [
-      problem(
-        `${conflict} its column ${escapeIdentifier(virtual.name)} is virtual. Drop the column, and add it as STORED`,
-      ),
-    ];
-  if (partial !== undefined)
-    return [
-      problem(
-        `${conflict} the publication ${partial} leaves out columns. Let it publish all, also generated ones`,
-      ),
-    ];
-  const findings: Finding[] = [];
-  const sql = table.parts
-    .filter(({ identity }) => identity !== "f")
-    .map((part) => `ALTER TABLE ${quoteTable(part)} REPLICA IDENTITY FULL;`);
-  if (sql.length > 0)
-    findings.push(
-      problem(
-        `PostgreSQL does not log whole rows of ${name}, so an update could lack values`,
-        sql.join("\n"),
-      ),
-    );
-  if (table.kind === "p")
-    findings.push(
-      advice(
-        `a new partition of ${name} does not inherit REPLICA IDENTITY FULL, and stops the connector without it. Set it wherever you create partitions`,
       ),
     );
   return findings;

@@ -71,6 +71,10 @@ export class RowShape {
     this.#headers = isRow ? [{ key: TYPES_HEADER, value: Buffer.from(JSON.stringify(types)) }] : [];
   }
 
+  hasKey(tuple: Tuple): boolean {
+    return this.#keyFields.every(({ index }) => typeof tuple[index] === "string");
+  }
+
   key(tuple: Tuple): string {
     return print(this.#keyFields, tuple)!;
   }

@@ -24,6 +24,7 @@ import {
 } from "./requirements.ts";
 import type { SourceState, TableKey } from "./state.ts";
 import type { Format } from "./values.ts";
+import { guardFindings } from "./whole-rows.ts";
 
 const START_ANEW =
   "Give the table another topic in the file, and let its consumers start anew from that, and its sinks with an empty table";
@@ -76,6 +77,10 @@ export async function survey(
     if (topic?.demandsSchema !== undefined)
       findings.push(problem(`${topic.name} demands a schema, but a source writes plain JSON`));
   }
+  const copied = settings.tables.flatMap(
+    (wanted) => (wanted.topic && tables.get(quoteTable(wanted))) || [],
+  );
+  findings.push(...guardFindings(copied, server));
   const plan = planPublication(settings.slot, publication, settings.tables, tables, server);
   return {
     server,
@@ -159,11 +164,11 @@ export function factsOf(
   const topic = topics.find(({ name }) => name === wanted.topic);
   add(`topic ${topic && originOf(topic)} ${format}`);
   add(`partitions ${topic?.partitions.length}`);
-  add(`key ${table.keyForm}`);
+  add(`key ${table.keyOid} ${table.keyForm}`);
   const columns = copiedColumns(wanted, table, server.version);
-  for (const { hasMissing, labels, name, number, typeOid } of columns) {
+  for (const { hasMissing, members, name, number, typeOid } of columns) {
     add(`column ${number} ${typeOid} ${name}`, !hasMissing && wanted.columns === undefined);
-    if (labels.length > 0) add(`labels ${number} ${labels}`, true);
+    if (members.length > 0) add(`members ${number} ${members}`, true);
   }
   // One that ceases to be generated has values that the topic lacks.
   for (const column of wanted.columns === undefined ? table.columns : [])

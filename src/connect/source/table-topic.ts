@@ -51,12 +51,22 @@ export class TableTopic {
     this.#source = JSON.stringify(source).slice(0, -1);
   }
 
-  /** Returns false, and writes nothing, if the change lacks a value. */
-  change(shape: RowShape, { after, before, kind }: RowChange, origin: Origin): boolean {
+  /**
+   * Returns false, and writes nothing, if the change lacks a value. Without `isOldRowWhole`, a null in the
+   * old row may stand for a value that was not logged.
+   */
+  change(
+    shape: RowShape,
+    { after, before, kind }: RowChange,
+    origin: Origin,
+    isOldRowWhole: boolean,
+  ): boolean {
+    if (!isOldRowWhole && before !== undefined && !shape.hasKey(before)) return false;
     const oldKey = before && shape.key(before);
-    const oldRow = this.#options.format === "debezium" && before ? shape.row(before) : undefined;
+    const showsOldRow = this.#options.format === "debezium" && isOldRowWhole;
+    const oldRow = showsOldRow && before ? shape.row(before) : undefined;
     if (after === undefined) {
-      this.#delete(oldKey!, oldRow, origin);
+      this.#delete(oldKey!, oldRow ?? oldKey, origin);
       return true;
     }
     // A null here is a column outside the replica identity, because a large value is never null.
@@ -66,7 +76,7 @@ export class TableTopic {
     const row = shape.row(after);
     if (row === undefined) return false;
     const isMoved = oldKey !== undefined && oldKey !== key;
-    if (isMoved) this.#delete(oldKey, oldRow, origin);
+    if (isMoved) this.#delete(oldKey, oldRow ?? oldKey, origin);
     const isNew = isMoved || kind === "insert";
     this.#put(
       key,

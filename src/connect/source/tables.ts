@@ -1,8 +1,9 @@
 /** Routes each change and each row of a snapshot to its table's topic, or to the outbox. */
-import type { Client } from "pg";
+import { type Client, escapeIdentifier } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, TypeNames } from "./catalog.ts";
+import { type CatalogServer, isAnyEmpty, TypeNames } from "./catalog.ts";
+import { nameIn, namesAtSnapshot } from "./core/column-names.ts";
 import { fieldFacts, partFact } from "./core/facts.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
@@ -29,6 +30,8 @@ export interface TablesOptions {
 export interface Description {
   readonly columns: readonly Column[];
   readonly partitions: number[];
+  /** Whether the table and those partitions do. */
+  logsWholeRows: boolean;
   /** The transaction that may have changed the columns. */
   readonly xid: number;
 }
@@ -45,6 +48,9 @@ export class Tables {
   readonly #outbox: Outbox | undefined;
   readonly #columns = new Map<number, readonly TypedColumn[]>();
   readonly #routes = new Map<number, Route>();
+  /** The tables that have lacked the replica identity FULL since their last snapshot. */
+  readonly #partlyLogged = new Set<WantedTable>();
+  readonly #withSkips = new Set<WantedTable>();
 
   constructor(options: TablesOptions) {
     const { client, context, server, settings, state, writer } = options;
@@ -97,14 +103,20 @@ export class Tables {
     return this.#wanted(oid) !== undefined;
   }
 
-  async describe(oid: number, { columns, partitions, xid }: Description): Promise<void> {
-    const { state } = this.#options;
+  async describe(oid: number, description: Description): Promise<void> {
+    const { columns, logsWholeRows, partitions, xid } = description;
+    const { client, state } = this.#options;
     await this.#visibility.reach(xid);
     this.#columns.set(oid, await this.#types.of(columns));
     this.#routes.delete(oid);
     const wanted = this.#wanted(oid);
-    const stored = wanted?.topic && state.get(keyOf(wanted));
-    if (!stored || stored.facts.length === 0) return;
+    if (wanted?.topic === undefined) return;
+    if (!logsWholeRows) this.#partlyLogged.add(wanted);
+    // TRUNCATE keeps the file of a partition that its own transaction has created, so no fact shows it.
+    if (!logsWholeRows || (partitions.length > 0 && (await isAnyEmpty(client, partitions))))
+      this.#askForSnapshot(wanted);
+    const stored = state.get(keyOf(wanted))!;
+    if (stored.facts.length === 0) return;
     const copied = columns.filter(({ name }) => wanted.columns?.includes(name) ?? true);
     const facts = [
       ...new Set([...stored.facts, ...fieldFacts(copied), ...partitions.map(partFact)]),
@@ -120,7 +132,8 @@ export class Tables {
     if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
-    } else if (!topic.change(shape, change, origin)) this.#leaveToSnapshot(wanted);
+    } else if (!topic.change(shape, change, origin, !this.#partlyLogged.has(wanted)))
+      this.#skipIncomplete(wanted);
   }
 
   async truncate(oids: readonly number[], origin: Origin, pause: Pause): Promise<void> {
@@ -146,8 +159,9 @@ export class Tables {
     if (table === undefined || table.oid !== surveyed.oid || table.keyForm !== claim.keyForm)
       return;
     const { key, oid } = table;
-    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [] };
     const columns = copiedColumns(wanted, table, found.server.version);
+    const names = wanted.columns && namesAtSnapshot(columns);
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], names };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
     const estimate = leaves.reduce((sum, { estimatedRows }) => sum + estimatedRows, 0);
@@ -182,19 +196,25 @@ export class Tables {
     }
     const facts = [...factsOf(settings, wanted, table, found).keys()];
     state.set(keyOf(wanted), { ...stored, facts });
+    this.#partlyLogged.delete(wanted);
+    this.#withSkips.delete(wanted);
     this.#routes.clear();
     context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
   }
 
-  /** PostgreSQL has not logged the whole row, and a value from anywhere else could make a row that never existed. */
-  #leaveToSnapshot(wanted: WantedTable): void {
-    const { context, state } = this.#options;
-    const stored = state.get(keyOf(wanted))!;
-    if (stored.facts.length === 0) return;
-    context.log(
-      `PostgreSQL logged updates of ${stored.name} without their large values, while it or a partition lacked REPLICA IDENTITY FULL. A snapshot will write those rows as they are now`,
+  /** A value from the topic or the table could make a row that never existed. */
+  #skipIncomplete(wanted: WantedTable): void {
+    if (this.#withSkips.has(wanted)) return;
+    this.#withSkips.add(wanted);
+    this.#options.context.log(
+      `PostgreSQL logged changes of ${quoteTable(wanted)} without all their values, while it or a partition lacked REPLICA IDENTITY FULL. A snapshot will write those rows as they are now`,
     );
-    state.set(keyOf(wanted), { ...stored, facts: [] });
+    this.#askForSnapshot(wanted);
+  }
+
+  #askForSnapshot(wanted: WantedTable): void {
+    const { state } = this.#options;
+    state.set(keyOf(wanted), { ...state.get(keyOf(wanted))!, facts: [] });
   }
 
   #wanted(oid: number): WantedTable | undefined {
@@ -211,11 +231,15 @@ export class Tables {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const shape = new RowShape(this.#columns.get(oid)!, {
-        key: stored.key,
-        only: wanted.columns,
-        format: settings.format,
+      const columns = this.#columns.get(oid)!;
+      const only = wanted.columns?.map((listed) => {
+        const name = nameIn(columns, listed, stored.names);
+        if (name !== undefined) return name;
+        throw stopped(
+          `a change of ${stored.name} lacks the column ${escapeIdentifier(listed)}. In columns, give its new name, or remove it`,
+        );
       });
+      const shape = new RowShape(columns, { key: stored.key, only, format: settings.format });
       const keyForm = keyFormOf(shape.columns, stored.key);
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));

@@ -770,7 +770,7 @@ export const ERRORS = {
     -1,
     false,
     "FAILED_PRECONDITION",
-    "Follow the advice in the message, and start the connector again. It has skipped nothing.",
+    "Follow the advice in the message, and start the connector again. It continues at its stored position.",
   ),
   DIRECTORY_LOCKED: row(
     -1,

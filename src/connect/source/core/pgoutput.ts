@@ -31,11 +31,19 @@ export interface RowChange {
   readonly after: Tuple | undefined;
 }
 
+export interface Relation {
+  readonly kind: "relation";
+  readonly oid: number;
+  /** Whether its replica identity is FULL. */
+  readonly logsWholeRows: boolean;
+  readonly columns: readonly Column[];
+}
+
 export type Message =
   | Begin
   | RowChange
   | { readonly kind: "commit"; readonly endLsn: number }
-  | { readonly kind: "relation"; readonly oid: number; readonly columns: readonly Column[] }
+  | Relation
   | { readonly kind: "truncate"; readonly oids: readonly number[]; readonly lsn: number }
   /** Between transactions, it says that all commits before `lsn` have been sent. */
   | {
@@ -76,7 +84,7 @@ export function decodeMessage(bytes: Buffer): Message | undefined {
     case "C":
       return { kind: "commit", endLsn: int64(bytes, at + 9) };
     case "R":
-      return { kind: "relation", oid: bytes.readUInt32BE(at), columns: columnsOf(bytes, at + 4) };
+      return relationAt(bytes, at);
     case "I":
       return rowChange("insert", bytes, lsn);
     case "U":
@@ -93,15 +101,17 @@ export function decodeMessage(bytes: Buffer): Message | undefined {
   }
 }
 
-function columnsOf(bytes: Buffer, start: number): Column[] {
-  const afterNames = bytes.indexOf(0, bytes.indexOf(0, start) + 1) + 1;
+function relationAt(bytes: Buffer, start: number): Relation {
+  const afterNames = bytes.indexOf(0, bytes.indexOf(0, start + 4) + 1) + 1;
   let at = afterNames + 3;
-  return Array.from({ length: bytes.readUInt16BE(afterNames + 1) }, () => {
+  const columns = Array.from({ length: bytes.readUInt16BE(afterNames + 1) }, () => {
     const end = bytes.indexOf(0, at + 1);
     const name = bytes.toString("utf8", at + 1, end);
     at = end + 9;
     return { name, typeOid: bytes.readUInt32BE(end + 1), typeModifier: bytes.readInt32BE(end + 5) };
   });
+  const logsWholeRows = tagAt(bytes, afterNames) === "f";
+  return { kind: "relation", oid: bytes.readUInt32BE(start), logsWholeRows, columns };
 }
 
 function rowChange(kind: RowChange["kind"], bytes: Buffer, lsn: number): RowChange {

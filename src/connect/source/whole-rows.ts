@@ -1,0 +1,78 @@
+/**
+ * Only with the replica identity FULL does an update have the large values that it leaves unchanged.
+ * The connector does not set it, because that locks the table.
+ */
+import { escapeIdentifier } from "pg";
+import { advice, type Finding, problem } from "../connector.ts";
+import { quoteTable } from "../postgres/connection.ts";
+import { type CatalogServer, type CatalogTable, GENERATED_VERSION, GUARD } from "./catalog.ts";
+
+/** It looks only at the statement's own tables, because each of its ALTER TABLEs fires it again. */
+const GUARD_SQL = `CREATE OR REPLACE FUNCTION ${GUARD}() RETURNS event_trigger LANGUAGE plpgsql AS $$
+DECLARE part regclass;
+BEGIN
+  FOR part IN SELECT DISTINCT child.oid FROM pg_event_trigger_ddl_commands()
+    JOIN pg_inherits ON objid IN (inhrelid, inhparent)
+    JOIN pg_class child ON child.oid = inhrelid JOIN pg_class parent ON parent.oid = inhparent
+    WHERE child.relispartition AND child.relkind IN ('r', 'p') AND child.relreplident <> 'f' AND parent.relreplident = 'f'
+  LOOP EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', part); END LOOP;
+  FOR part IN SELECT objid FROM pg_event_trigger_ddl_commands()
+    JOIN pg_publication_rel ON prrelid = objid JOIN pg_class ON pg_class.oid = objid JOIN pg_attribute ON attrelid = objid
+    WHERE relreplident = 'f' AND attgenerated = 'v' AND NOT attisdropped
+  LOOP RAISE 'a virtual column would block the updates of the published table %; write STORED', part; END LOOP;
+END $$;
+CREATE EVENT TRIGGER ${GUARD} ON ddl_command_end WHEN TAG IN ('CREATE TABLE', 'ALTER TABLE') EXECUTE FUNCTION ${GUARD}();`;
+
+export function wholeRowFindings(table: CatalogTable, { version }: CatalogServer): Finding[] {
+  const name = quoteTable(table);
+  const virtual = table.columns.find(({ generated }) => generated === "v");
+  const [partial] = table.partialPublications;
+  const conflict = `PostgreSQL refuses the updates of ${name} while it has both REPLICA IDENTITY FULL, which the connector needs, and`;
+  if (virtual !== undefined)
+    return [
+      problem(
+        `${conflict} the virtual column ${escapeIdentifier(virtual.name)}. Drop the column, and add it as STORED`,
+      ),
+    ];
+  if (partial !== undefined)
+    return [
+      problem(
+        `${conflict} the publication ${partial}, which leaves out columns. Let it publish all, also generated ones`,
+      ),
+    ];
+  const findings: Finding[] = [];
+  const sql = table.parts
+    .filter(({ identity }) => identity !== "f")
+    .map((part) => `ALTER TABLE ${quoteTable(part)} REPLICA IDENTITY FULL;`);
+  if (sql.length > 0)
+    findings.push(
+      problem(
+        `PostgreSQL does not log whole rows of ${name}, so changes of large rows can be lost`,
+        sql.join("\n"),
+      ),
+    );
+  if (version < GENERATED_VERSION && table.columns.some(({ generated }) => generated !== ""))
+    findings.push(
+      advice(
+        `run "ottla connect drop" before you upgrade to PostgreSQL ${GENERATED_VERSION}, which refuses the updates of ${name} while its generated columns are not published`,
+      ),
+    );
+  return findings;
+}
+
+/** Only a superuser can create the trigger, and some hosted databases have none, so it is not demanded. */
+export function guardFindings(
+  tables: readonly CatalogTable[],
+  { hasGuard, version }: CatalogServer,
+): Finding[] {
+  const risks = [
+    ...(tables.some(({ kind }) => kind === "p")
+      ? ["a new partition does not inherit REPLICA IDENTITY FULL, and stops the connector"]
+      : []),
+    ...(tables.length > 0 && version >= GENERATED_VERSION
+      ? ["a new virtual column blocks the updates of a table with REPLICA IDENTITY FULL"]
+      : []),
+  ];
+  if (hasGuard || risks.length === 0) return [];
+  return [advice(`${risks.join("; ")}. A superuser can prevent that with a trigger`, GUARD_SQL)];
+}

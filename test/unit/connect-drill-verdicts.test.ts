@@ -75,6 +75,16 @@ describe("a topic against Debezium's", () => {
     ]);
   });
 
+  it("judges the old row's columns by those that the table had at the change", () => {
+    const after = { columns_then: "columns_then,tier", tier: 7 };
+    const update = (before: object) => recordsOf([{ op: "u", before, after }]);
+    const whole = update({ columns_then: "columns_then", tier: 7 });
+    expect(differencesFromDebezium(whole, whole)).toEqual([]);
+    expect(differencesFromDebezium(update({ columns_then: "columns_then" }), whole)).toHaveLength(
+      2,
+    );
+  });
+
   it("finds a lost digit", () => {
     const [ours, theirs] = [6, 7].map((digit) => [
       { key: "1", value: `{"op":"c","after":{"big":922337203685477580${digit}}}` },

@@ -92,11 +92,13 @@ export function differencesFromDebezium(
     const operations = (all: Envelope[]) => all.map((each) => each?.op ?? "-").join("");
     if (!compare("the list of operations", operations(left), operations(right))) continue;
     for (const [at, envelope] of left.entries()) {
+      // The old row's own value is from its earlier change.
+      const then =
+        envelope?.op === "r" ? undefined : (envelope?.after?.["columns_then"] as string | null);
       for (const part of ["before", "after"] as const) {
         const [one, other] = [envelope?.[part], right[at]?.[part]];
-        const then = envelope?.op === "r" ? undefined : (one?.["columns_then"] as string | null);
         const columns = Object.keys(one ?? {}).join();
-        if (then && then !== columns)
+        if (then && one && then !== columns)
           examples.set("columns", `key ${key} has the columns ${columns}; expected ${then}`);
         if (!one || !other) compare(part, one, other);
         else

@@ -1,12 +1,11 @@
 /** What is checked before a topic becomes a mirror. Each check returns its refusals by topic name. */
-import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
 import { NONE } from "../core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../core/model/internal-topics.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
 import type { MirrorContext } from "./context.ts";
 import { unsupportedBatch } from "./core/batches.ts";
 import type { CopyOptions } from "./core/options.ts";
-import { highestEpoch, type TopicPair } from "./core/plan.ts";
+import type { TopicPair } from "./core/plan.ts";
 import { failAll, mirrorLogs, partitionsOf } from "./requests.ts";
 import { type SourceMarks, sourceMarks } from "./source/ottla-source.ts";
 import type { Fetched, FetchPosition, MirrorSource, SourceTopic } from "./source/source.ts";
@@ -103,9 +102,7 @@ export async function checkContinued(
 
 /** No batch that the source copied from here has a higher epoch. Undefined if it copied another topic, or none. */
 function lastCopiedEpoch({ mirror, source }: TopicPair, marks: SourceMarks): number | undefined {
-  // Release 0.4.0 tells no marks. A mirror's epochs are one step above its source's.
-  if (marks === undefined) return highestEpoch(source!) - LEADER_EPOCH_STEP / 2;
-  const mark = marks.get(source!.topicId);
+  const mark = marks?.get(source!.topicId);
   return mark?.origin === mirror!.topicId ? mark.ownEpoch - 1 : undefined;
 }
 

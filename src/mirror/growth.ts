@@ -1,7 +1,6 @@
 /** Finds the records that the source takes during or after a switch. */
-import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
 import type { Offset } from "../core/model/ids.ts";
-import { highestEpoch, type TopicPair } from "./core/plan.ts";
+import type { TopicPair } from "./core/plan.ts";
 import { sourceOffsets } from "./requests.ts";
 import { type SourceMarks, sourceMarks } from "./source/ottla-source.ts";
 import type { MirrorSource, SourceTopic } from "./source/source.ts";
@@ -67,12 +66,8 @@ export async function leftOnSource(
 function isOldOriginal({ mirror, source }: Pair, marks: SourceMarks): boolean {
   if (source === undefined || mirror === undefined || source.topicId !== mirror.source?.topicId)
     return false;
-  if (marks !== undefined) {
-    const mark = marks.get(source.topicId);
-    return mark?.origin !== mirror.topicId || mark.ownEpoch < mirror.leaderEpoch;
-  }
-  // Release 0.4.0 tells no marks. A mirror's epochs are one step above its source's.
-  return Math.round((highestEpoch(source) - mirror.leaderEpoch) / LEADER_EPOCH_STEP) !== 1;
+  const mark = marks?.get(source.topicId);
+  return mark?.origin !== mirror.topicId || mark.ownEpoch < mirror.leaderEpoch;
 }
 
 export function differences(lower: Ends, upper: Ends): Growth[] {

@@ -67,10 +67,6 @@ export async function planMirror(
       faults.push(`--start-at names ${key}, which is not a partition of the selected topics`);
   }
   warnings.push(...(await ignoredStarts(context, options, found)));
-  if (!here.hasOrigins)
-    warnings.push(
-      "below metadata.version 12, the target stores no origins of settings and ACLs, and only this output names what is not copied; finish its upgrade with `ottla cluster upgrade`",
-    );
   const counts = new Map<string, number>();
   for (const companion of companions) {
     try {

@@ -36,7 +36,7 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
   cluster.keepTopics((topic) => mirrored?.has(topic) ?? true);
   const asks: Asks<MirrorRequests> = {
     async "describe-mirrors"() {
-      const { clusterId, hasOrigins, isClockUnconfirmed, mirrors, nowMs, uncopied } = await call(
+      const { clusterId, isClockUnconfirmed, mirrors, nowMs, uncopied } = await call(
         "DescribeMirrors",
         {},
       );
@@ -61,12 +61,12 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
         stop: one.stop && { cause: one.stop.cause as MirrorStopCause, reason: one.stop.reason },
         settings: one.settings,
         overridden: one.overridden,
-        inherited: hasOrigins ? one.inherited : undefined,
-        ownSettings: hasOrigins ? one.ownSettings : undefined,
-        replicationFactor: one.replicationFactor || undefined,
+        inherited: one.inherited,
+        ownSettings: one.ownSettings,
+        replicationFactor: one.replicationFactor,
         endOffsets: one.endOffsets.length === 0 ? null : one.endOffsets,
       }));
-      return { clusterId, nowMs, mirrors: described, hasOrigins, uncopied, isClockUnconfirmed };
+      return { clusterId, nowMs, mirrors: described, uncopied, isClockUnconfirmed };
     },
     async "follow-topics"({ topics: all, validateOnly }) {
       const errors: (ItemError | null)[] = [];

@@ -50,10 +50,9 @@ export interface TargetAcls {
 
 export function aclCopier(
   { ports, source, target }: MirrorContext,
-  stored: TargetAcls,
+  acls: TargetAcls,
   scope: AclScope,
 ): Companion {
-  const remembered = withRememberedOrigins(stored);
   /** A change that locked the copier out is tried again only after either cluster's ACLs change. */
   let lockedOutBy: string | undefined;
   let latest:
@@ -64,8 +63,7 @@ export function aclCopier(
     const { clusterId: sourceClusterId } = await source.describe([]);
     const found = await sourceAcls(source);
     // The target is read later, so that it shows every move that came before the source's changes.
-    const { hasOrigins, mirrors } = await target.ask("describe-mirrors", {});
-    const acls = hasOrigins ? stored : remembered;
+    const { mirrors } = await target.ask("describe-mirrors", {});
     const existing = await acls.list();
     const targetTopics = (await target.listTopics()).map(({ name }) => name);
     const followed = mirrors.filter(
@@ -102,7 +100,6 @@ export function aclCopier(
     const users = await missingUsers(source, new Set(await acls.users()));
     return {
       ...planned,
-      acls,
       existing,
       sourceClusterId,
       uncopied: [...found.uncopied, ...planned.undecided],
@@ -121,7 +118,7 @@ export function aclCopier(
   async function copy(copied: readonly CopiedTopic[]): Promise<CompanionResult> {
     const topics = copied.map(({ name }) => name);
     const planned = await plan(topics);
-    const { acls, create, existing, sourceClusterId } = planned;
+    const { create, existing, sourceClusterId } = planned;
     await acls.create(planned.keep);
     await acls.create(planned.adopt, sourceClusterId);
     // A revocation must not wait for a creation that fails, and a deny stays until its replacement exists.
@@ -150,24 +147,6 @@ export function aclCopier(
         latest = { atMs, topicsCount: topics.length, result: await copy(topics) };
       }
       return latest.result;
-    },
-  };
-}
-
-/** For a target below `metadata.version` 12. The origins end with this process. */
-function withRememberedOrigins(acls: TargetAcls): TargetAcls {
-  const origins = new Map<string, string | undefined>();
-  return {
-    ...acls,
-    list: async () => (await acls.list()).map((acl) => withOrigin(acl, origins.get(aclKey(acl)))),
-    async create(some, origin) {
-      // A request that times out may still take effect.
-      for (const acl of some) origins.set(aclKey(acl), origin);
-      await acls.create(some);
-    },
-    async remove(some) {
-      await acls.remove(some);
-      for (const acl of some) origins.delete(aclKey(acl));
     },
   };
 }

@@ -83,12 +83,11 @@ export class Health {
     return rounds;
   }
 
-  /** Undefined if there is nothing to store, or the target cannot store it. */
+  /** Undefined if there is nothing to store. */
   change(
     { clockOffsetMs, here, sourceClusterId }: CopierView,
     nowMs: number,
   ): UncopiedChange | undefined {
-    if (!here.hasOrigins) return undefined;
     const selects = (topic: string): boolean => isSelected(this.#selection, topic);
     const mirrors = here.mirrors
       .filter((one) => isMirror(one) && one.source?.clusterId === sourceClusterId)

@@ -40,12 +40,11 @@ export function ignoredOptions(
   return [...notes, ...otherLimitWarnings(overridden, { ...settings, ...ownSettings })];
 }
 
-/** An older target shows only the values that follow the source. */
 function hasValue(
   { overridden, ownSettings, settings }: DescribedMirror,
   key: string,
   value: string,
 ): boolean {
   if (key in settings && !overridden.includes(key)) return settings[key] === value;
-  return ownSettings === undefined || ownSettings[key] === value;
+  return ownSettings?.[key] === value;
 }

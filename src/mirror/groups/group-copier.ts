@@ -177,7 +177,7 @@ export class GroupCopier implements Companion {
       group: SourceGroup,
       offsets: readonly GroupOffset[],
     ): Promise<boolean> => {
-      // A broker of 0.4.0 would store a probe for a partition that has no position.
+      // A warning about another partition would say nothing about these offsets.
       const positions = group.positions
         .filter(({ partition, topic }) =>
           offsets.some((one) => one.topic === topic && one.partition === partition),

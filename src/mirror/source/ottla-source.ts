@@ -21,7 +21,7 @@ export async function takeSourceCut(
   return JSON.parse(text(cut));
 }
 
-/** The topics that the source has mirrored, by their ids there. Undefined for Kafka and for Ottla 0.4.0. */
+/** The topics that the source has mirrored, by their ids there. Undefined for Kafka. */
 export type SourceMarks = ReadonlyMap<TopicId, SourceMark> | undefined;
 
 export async function sourceMarks(source: MirrorSource): Promise<SourceMarks> {
@@ -30,10 +30,7 @@ export async function sourceMarks(source: MirrorSource): Promise<SourceMarks> {
 }
 
 export function needsOttla(feature: string): OttlaError {
-  return new OttlaError(
-    "UNSUPPORTED_VERSION",
-    `${feature} needs a source that runs Ottla 0.5.0 or later`,
-  );
+  return new OttlaError("UNSUPPORTED_VERSION", `${feature} needs a source that runs Ottla`);
 }
 
 async function describeCluster(

@@ -25,21 +25,12 @@ test("a failure counts once it lasts, and only a new copy ends it", () => {
   expect(rounds.faults(80_000)).toMatchObject([{ sinceMs: 19_000 }]);
 });
 
-test("the entries are bounded, and an older target gets none", () => {
+test("the entries are bounded", () => {
   const health = new Health(namePattern(".*"));
   const faults = Array.from({ length: 600 }, (_, at) => ({ name: `t${at}`, reason: "refused" }));
   health.watch("topic", 0).onDone(faults, 1);
-  const change = (hasOrigins: boolean) =>
-    health.change(
-      {
-        sourceClusterId: "old",
-        clockOffsetMs: 0,
-        here: { clusterId: "new", nowMs: 1, mirrors: [], hasOrigins },
-      },
-      1,
-    );
-  expect(change(false)).toBeUndefined();
-  const { entries } = change(true)!;
+  const here = { clusterId: "new", nowMs: 1, mirrors: [] };
+  const { entries } = health.change({ sourceClusterId: "old", clockOffsetMs: 0, here }, 1)!;
   expect([entries.length, entries[0].reason.length]).toEqual([101, 500]);
   const many = { entries: faults.map((one) => ({ ...entries[1], ...one })), cleared: [] };
   expect(uncopiedRecord({ topics: new Map() }, many, 1).entries).toHaveLength(500);

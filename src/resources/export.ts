@@ -13,7 +13,6 @@ import { aclKey, type MarkedAcl, WILDCARD } from "../core/security/acl/binding.t
 import type { Values } from "./core/changes.ts";
 import type { CurrentSettings, Resources, Scope } from "./core/model.ts";
 import { rulesOf } from "./core/plan-access.ts";
-import { UNKNOWN_FACTOR } from "./core/plan-topics.ts";
 import { TEMPORARY_KEYS } from "./core/settings.ts";
 import { DEFAULT_ENTITY } from "./files/format.ts";
 import { fingerprintOf, ownConfig } from "./subjects.ts";
@@ -80,8 +79,6 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
         context.omit(`topic ${name}`, "it is a mirror");
         return [];
       }
-      if (topic.replicationFactor === undefined)
-        context.omit(`replicationFactor of topic ${name}`, UNKNOWN_FACTOR);
       if (isDormant && !("remote.storage.enable" in own)) {
         context.omit(
           `remote.storage.enable of topic ${name}`,
@@ -98,12 +95,8 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
   },
 
   async groups(context) {
-    const { matches, omit, target } = context;
-    let names = await target.configuredGroups();
-    if (names === undefined) {
-      omit("the settings of unused groups", "brokers before 0.5.0 cannot list them");
-      names = (await target.admin.listGroups()).map(({ groupId }) => groupId);
-    }
+    const { matches, target } = context;
+    const names = await target.configuredGroups();
     const found = await settingsOf(context, "group", names.filter(matches).sort(compareText));
     return found
       .map(([name, { own }]) => ({ name, configs: written(own) }))

@@ -1,7 +1,6 @@
 /** Asks a broker how it applies ACLs. */
 import type { Admin } from "../client/admin/admin.ts";
-import type { CallerDescription } from "../client/index.ts";
-import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import type { AclOperation } from "../core/security/acl/binding.ts";
 
 const DENIALS = {
@@ -16,8 +15,8 @@ export async function requireRight(
   resourceType: keyof typeof DENIALS,
   items: readonly { readonly name: string }[],
 ): Promise<void> {
-  const caller = await callerOf(admin);
-  if (!caller?.aclsEnforced || caller.isSuperUser) return;
+  const caller = await admin.whoAmI();
+  if (!caller.aclsEnforced || caller.isSuperUser) return;
   const { host, principal } = caller;
   for (const { name: resourceName } of items) {
     const question = { principal, host, operation, resourceType, resourceName };
@@ -25,12 +24,4 @@ export async function requireRight(
     const message = `${principal} lacks the right to ${operation} on ${resourceType} ${resourceName}`;
     throw new OttlaError(DENIALS[resourceType], message);
   }
-}
-
-/** Brokers up to 0.4.0 lack the call. */
-function callerOf(admin: Admin): Promise<CallerDescription | undefined> {
-  return admin.whoAmI().catch((thrown: unknown) => {
-    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return undefined;
-    throw thrown;
-  });
 }

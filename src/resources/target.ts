@@ -13,7 +13,7 @@ import { SchemaRegistryError } from "../client/schema/errors.ts";
 import type { SchemaRegistry } from "../client/schema/registry.ts";
 import { compareText } from "../core/base/text.ts";
 import { CONFIRMING_HEADERS } from "../core/model/confirmed-metadata.ts";
-import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { OttlaError } from "../core/model/errors.ts";
 import type { TopicLimitDescription } from "../core/model/topic-limits.ts";
 import type { MarkedAcl } from "../core/security/acl/binding.ts";
 import { Mistakes } from "./core/mistakes.ts";
@@ -65,12 +65,7 @@ export class Target implements AsyncDisposable {
     const request = { topics: names, noTopics: false, allowAutoTopicCreation: false };
     const { topics } = await this.#read("Metadata", request);
     throwFirst(topics);
-    const { mirrors } = await this.#read("DescribeMirrors", { statesOnly: true }).catch(
-      (thrown: unknown) => {
-        if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return { mirrors: [] };
-        throw thrown;
-      },
-    );
+    const { mirrors } = await this.#read("DescribeMirrors", { statesOnly: true });
     const mirrored = new Set(
       mirrors.filter(({ state }) => state !== "promoted").map(({ name }) => name),
     );
@@ -81,7 +76,7 @@ export class Target implements AsyncDisposable {
           name,
           {
             partitionsCount: partitions.length,
-            replicationFactor: replicationFactor || factorOfReplicas(partitions),
+            replicationFactor,
             isMirror: mirrored.has(name),
           },
         ]),
@@ -118,21 +113,13 @@ export class Target implements AsyncDisposable {
   /** Throws if some may be hidden. Quotas need the same right, and are refused instead of filtered. */
   async allLimits(): Promise<readonly TopicLimitDescription[]> {
     await this.admin.describeClientQuotas();
-    return await this.visibleLimits();
+    return await this.admin.describeTopicLimits();
   }
 
-  /** Brokers up to 0.4.0 have none. */
-  visibleLimits(): Promise<readonly TopicLimitDescription[]> {
-    return this.admin.describeTopicLimits().catch((thrown: unknown) => {
-      if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return [];
-      throw thrown;
-    });
-  }
-
-  /** The groups with settings. Undefined if the broker is too old to list them. */
-  async configuredGroups(): Promise<readonly string[] | undefined> {
+  /** The groups with settings. */
+  async configuredGroups(): Promise<readonly string[]> {
     const reply = await this.#read("DescribeConfigs", { resources: [], listGroups: true });
-    return reply.configuredGroups?.names;
+    return reply.configuredGroups?.names ?? [];
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -149,14 +136,6 @@ export class Target implements AsyncDisposable {
       hedge: true,
     });
   }
-}
-
-/** For brokers up to 0.4.0, which send no factor. A moving partition has extra replicas outside its ISR. */
-function factorOfReplicas(
-  partitions: readonly Record<"isr" | "replicas", readonly number[]>[],
-): number | undefined {
-  if (partitions.every(({ isr, replicas }) => isr.length < replicas.length)) return undefined;
-  return Math.min(...partitions.map(({ replicas }) => replicas.length));
 }
 
 function settingsOf(scope: Scope, entries: readonly ConfigEntryMessage[]): CurrentSettings {

@@ -108,7 +108,7 @@ async function testLimits(
   wanted: Resources,
   current: Current,
 ): Promise<LimitTest | undefined> {
-  const existing = await target.visibleLimits();
+  const existing = await target.admin.describeTopicLimits();
   const limits = new Map<string, TopicLimit & TopicFacts>(
     existing.map((limit) => [limit.prefix, limit]),
   );

@@ -551,13 +551,6 @@ it("reports a topic that asks for tiering and does not get it", async () => {
   expect(await apply(root, asYaml(await exportResources(root, ["topics"])))).toEqual([]);
 });
 
-it("exports from brokers that know no limits", async () => {
-  vi.spyOn(root.admin, "describeTopicLimits").mockRejectedValueOnce(
-    new OttlaError("UNSUPPORTED_VERSION", "an older release"),
-  );
-  expect(await exportResources(root, ["limits"])).toEqual({ content: {}, omissions: [] });
-});
-
 it("never binds an exported reference to another schema", async () => {
   const money = (name: string, type: string) => ({
     name,

@@ -67,7 +67,7 @@ export interface Resources {
 
 export interface CurrentSettings {
   readonly own: Settings;
-  /** What applies without `own`. Brokers up to 0.4.0 do not tell it for the keys in `own`. */
+  /** What applies without `own`. */
   readonly defaults: Settings;
   /**
    * `remote.storage.enable=true` was stored while the cluster could not tier. Once it can, `own` lacks
@@ -78,8 +78,7 @@ export interface CurrentSettings {
 
 export interface CurrentTopic {
   readonly partitionsCount: number;
-  /** Undefined if a broker is too old to tell it. */
-  readonly replicationFactor: number | undefined;
+  readonly replicationFactor: number;
   readonly isMirror: boolean;
 }
 

@@ -34,7 +34,7 @@ export function settingsWarnings(topics: readonly Topic[]): string[] {
 export function tieringWarnings(topics: readonly Topic[], current: Current): string[] {
   const key = "remote.storage.enable";
   const message =
-    "it is not tiered, because the cluster could not tier when that was set; apply the file again once the cluster has an object store and runs 0.5.0 or later";
+    "it is not tiered, because the cluster could not tier when that was set; apply the file again once the cluster has an object store";
   return topics.flatMap((entry) => {
     const settings = current.settings.topic.get(entry.name);
     const staysDormant = settings?.isDormant && key in settings.own;
@@ -61,17 +61,9 @@ function planPartitions(plan: Plan, entry: Topic, now: number): void {
   }
 }
 
-export const UNKNOWN_FACTOR = "its replicas may be moving, which brokers before 0.5.0 do not tell";
-
-function compareReplicas(plan: Plan, entry: Topic, now: number | undefined): void {
+function compareReplicas(plan: Plan, entry: Topic, now: number): void {
   const { replicationFactor = now } = entry;
   if (replicationFactor === now) return;
-  if (now === undefined) {
-    plan.warnings.push(
-      about(entry, `replicationFactor is not compared, because ${UNKNOWN_FACTOR}`),
-    );
-    return;
-  }
   const message = `replicationFactor is ${replicationFactor}, but the topic has ${count(now, "replica")}; write ${now}, or change them with: ottla partition reassign`;
   plan.conflicts.push(about(entry, message, "replicationFactor"));
 }

@@ -60,7 +60,7 @@ it.each([
   );
 });
 
-it("refuses another replication factor, but leaves an unknown one and mirrors alone", () => {
+it("refuses another replication factor, but leaves mirrors alone", () => {
   const wanted = read("topics: [{ name: a, replicationFactor: 1 }]");
   expect(planOf(wanted, clusterWith(2)).conflicts).toHaveLength(1);
   const skipped = {
@@ -70,7 +70,6 @@ it("refuses another replication factor, but leaves an unknown one and mirrors al
     adopted: [],
     warnings: [expect.any(String)],
   };
-  expect(planOf(wanted, clusterWith(undefined))).toEqual(skipped);
   expect(planOf(read("topics: [{ name: a, absent: true }]"), clusterWith(1, true))).toEqual(
     skipped,
   );

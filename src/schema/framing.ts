@@ -67,12 +67,10 @@ function readPrefix(bytes: Uint8Array): Framed | undefined {
   return guid === undefined ? undefined : { guid, payload: view.subarray(GUID_BYTES) };
 }
 
-/** Avro's own encoding of `"bytes"`, which an earlier release wrote: the length, then the bytes. */
-export function withLength(payload: Uint8Array): Buffer {
-  return Buffer.concat([varints([payload.length * 2]), payload]);
-}
-
-/** Returns the payload as it is unless it starts with the length of the rest. */
+/**
+ * Releases before 0.3.0 stored `"bytes"` in Avro's own encoding: the length, then the bytes. Returns the
+ * payload as it is unless it starts with the length of the rest.
+ */
 export function withoutLength(payload: Uint8Array): Uint8Array {
   for (let size = 1; size <= Math.min(5, payload.length); size++) {
     const length = varints([(payload.length - size) * 2]);

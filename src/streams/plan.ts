@@ -50,7 +50,7 @@ export interface PlannedTopic {
   readonly isRepartition: boolean;
 }
 
-/** Ends the name of a store that a sink gets for its held records. 0.3.0 runs the same topology without it. */
+/** Ends the name of a store that a sink gets for its held records. */
 export const HELD_SUFFIX = ".held";
 
 export interface PlannedStore {
@@ -86,8 +86,6 @@ export interface ProcessorOptions {
   readonly committed?: ReadonlyMap<string, { readonly offset: number; readonly note: string }>;
   /** The memory for one repartition topic's records that wait for other upstream tasks. */
   readonly heldBytes?: number;
-  /** While true, repartitioned records are taken as they were written, so an offset alone says which are processed. */
-  readonly keepsOffsetOrder?: () => boolean;
   /** The longest that a task which reads its own `keyBy` pauses to let those records return. Default 0. */
   readonly leadPauseMs?: number;
   /** The longest that a task puts off an advance of its time that changes no result. Default 0. */

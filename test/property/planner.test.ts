@@ -29,7 +29,6 @@ function layoutOf(shape: Shape): Layout {
   const ids = Array.from({ length: shape.old + shape.added }, (_, index) => index + 1);
   return {
     brokers: ids.map((id) => ({ id, rack: `r${id % shape.racks}`, live: true, roomBytes })),
-    voters: [1],
     partitions: Array.from({ length: shape.count }, (_, index) => {
       const chosen = new Set<number>();
       while (chosen.size < Math.min(shape.factor, shape.old)) chosen.add(1 + prng.below(shape.old));
@@ -158,7 +157,7 @@ it("a decommission copies only its broker's replicas, and is refused only if it 
         replicas.length <= others.length && racksOf(replicas, shape) <= racksOf(others, shape),
     );
     expect(plan.refusals.length === 0).toBe(isPossible);
-    expect(plan.warnings).toEqual([expect.stringContaining("controller.quorum.voters")]);
+    expect(plan.warnings).toEqual([]);
     if (!isPossible) return;
     expect(plan.brokers[0]?.after).toEqual({ replicas: 0, leaders: 0, bytes: 0 });
     expect([plan.moves.length, copiesOf(plan)]).toEqual([held.length, held.length]);
@@ -173,7 +172,6 @@ describe("a hand-written plan", () => {
     brokers: racks.map((rack, index) => {
       return { id: index + 1, rack, live: index !== 4, roomBytes: index === 5 ? MIB : Infinity };
     }),
-    voters: [],
     partitions: [
       { ...place, replicas: [1, 2, 3], sizeBytes: 2 * MIB, hasLeader: true, moving: false },
     ],

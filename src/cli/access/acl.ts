@@ -104,7 +104,7 @@ async function matching(admin: Admin, filters: readonly AclFilter[]): Promise<Ac
   return distinctAcls((await Promise.all(filters.map((each) => admin.describeAcls(each)))).flat());
 }
 
-/** Only for hints, so a failure does not fail the command. An older broker lacks the call. */
+/** Only for hints, so a failure does not fail the command. */
 function callerOf(admin: Admin): Promise<CallerDescription | undefined> {
   return admin.whoAmI().catch(() => undefined);
 }

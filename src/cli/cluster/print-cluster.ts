@@ -127,14 +127,11 @@ async function printMachines(brokers: ClusterDescription["brokers"]): Promise<vo
   await writeLine(`\nMachines: ${listed.join(", ")}`);
 }
 
-/** Brokers of release 0.1.0 do not report the ranges. */
 async function printLevels(brokers: ClusterDescription["brokers"]): Promise<void> {
-  const ranges = brokers.flatMap(({ id, metadataVersions: range }) =>
-    range === undefined ? [] : [`broker ${id}: ${range.min}-${range.max}`],
+  const ranges = brokers.map(
+    ({ id, metadataVersions: { max, min } }) => `broker ${id}: ${min}-${max}`,
   );
-  if (ranges.length > 0)
-    await writeLine(`
-SupportedMetadataVersions: ${ranges.join(", ")}`);
+  if (ranges.length > 0) await writeLine(`\nSupportedMetadataVersions: ${ranges.join(", ")}`);
 }
 
 function addressesOf({ endpoints }: ClusterDescription["brokers"][number]): string {

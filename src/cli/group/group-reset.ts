@@ -154,7 +154,7 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
       given?.type === "duration"
         ? {
             type: "timestamp",
-            timestampMs: Math.max(0, ((await admin.clusterTime()) ?? Date.now()) - given.ms),
+            timestampMs: Math.max(0, (await admin.clusterTime()) - given.ms),
           }
         : given;
     const previews: string[] = [];

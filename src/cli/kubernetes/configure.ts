@@ -41,7 +41,6 @@ export async function configure(api: KubernetesApi, spec: ConfigureSpec, log: Lo
     new Map([
       ["node.id", String(spec.firstId + ordinal)],
       ["broker.rack", await rackOf(api, spec, log)],
-      // The chart must not pass this as a variable: it may run an older image, which lacks the setting.
       ["broker.machine", spec.node],
       ["advertised.listeners", advertised.join()],
     ]),

@@ -144,7 +144,7 @@ async function unlistedAcls({ admin }: Target, listed: readonly string[]): Promi
       .filter(({ principal }) => principals.has(principal))
       .map((acl) => `the ACL "${formatAcl(acl)}" is kept, although its user is not in the values`);
   } catch (thrown) {
-    if (["SECURITY_DISABLED", "UNSUPPORTED_VERSION"].includes(toOttlaError(thrown).code)) return [];
+    if (toOttlaError(thrown).code === "SECURITY_DISABLED") return [];
     throw thrown;
   }
 }

@@ -2,7 +2,6 @@
 import type { Admin, TopicDescription } from "../../client/index.ts";
 import { type ErrorCode, toOttlaError } from "../../core/model/errors.ts";
 import { leavingBrokers } from "../../core/model/leaving.ts";
-import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { type ProbedBroker, planChanges, type TopicChange } from "./core/placement.ts";
 
 export interface Layout {
@@ -24,10 +23,7 @@ export async function readLayout(admin: Admin, name: string): Promise<Layout> {
       throw thrown;
     }),
   ]);
-  const job =
-    cluster.metadataVersion >= OPERATIONS_METADATA_VERSION
-      ? await admin.describeReassignment()
-      : null;
+  const job = await admin.describeReassignment();
   const draining = job?.state === "running" || job?.state === "drained" ? leavingBrokers(job) : [];
   return {
     brokers: cluster.brokers

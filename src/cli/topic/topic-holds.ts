@@ -16,8 +16,7 @@ export async function fetchHolds(
   try {
     return await admin.describeRetentionHolds(names, { timeoutMs: PATIENCE_MS });
   } catch (thrown) {
-    const { code, message } = toOttlaError(thrown);
-    if (code !== "UNSUPPORTED_VERSION") note(`warning: retention holds are not shown: ${message}`);
+    note(`warning: retention holds are not shown: ${toOttlaError(thrown).message}`);
     return [];
   }
 }

@@ -605,10 +605,7 @@ export class Admin implements AsyncDisposable {
     };
   }
 
-  /**
-   * Describes one broker's data directories and replica sizes. Rejects with UNSUPPORTED_VERSION if
-   * the broker runs release 0.1.0.
-   */
+  /** Describes one broker's data directories and replica sizes. */
   async describeLogDirs(
     brokerId: BrokerId,
     options: CallOptions = {},
@@ -621,7 +618,7 @@ export class Admin implements AsyncDisposable {
 
   /**
    * Lists one broker's replicas of the topics that the caller may describe, with their sizes. Unlike
-   * `describeLogDirs` it needs no right on the cluster, unless the broker is older than release 0.6.0.
+   * `describeLogDirs` it needs no right on the cluster.
    */
   async describeReplicaSizes(
     brokerId: BrokerId,
@@ -671,6 +668,7 @@ export class Admin implements AsyncDisposable {
     const request = security.accessPlan(plan, "plan");
     const response = await this.#read("CheckAccess", request, parse.callOptions(options)).catch(
       (thrown: unknown) => {
+        // A broker of release 0.6.0 lacks the call.
         if (toOttlaError(thrown).code !== "UNSUPPORTED_VERSION") throw thrown;
         return undefined;
       },
@@ -716,7 +714,6 @@ export class Admin implements AsyncDisposable {
     const request = security.aclQuestion(question, "question");
     return security.explanation(
       await this.#read("ExplainAcl", request, parse.callOptions(options)),
-      request,
     );
   }
 
@@ -836,10 +833,10 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Returns the cluster time, in ms since the Unix epoch, or undefined if the broker is older than
-   * release 0.5.0. Throws CLOCK_OUT_OF_STEP if neither another node nor this machine agrees with it.
+   * Returns the cluster time, in ms since the Unix epoch. Throws CLOCK_OUT_OF_STEP if neither another
+   * node nor this machine agrees with it.
    */
-  async clusterTime(options: CallOptions = {}): Promise<number | undefined> {
+  async clusterTime(options: CallOptions = {}): Promise<number> {
     const request = {
       topics: [],
       noTopics: true,
@@ -1136,7 +1133,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Lists the mirrored, promoted and demoted topics by name. An older cluster has none. */
+  /** Lists the mirrored, promoted and demoted topics by name. */
   async describeMirrors(options: CallOptions = {}): Promise<readonly MirrorDescription[]> {
     return await this.#run(parse.callOptions(options), (call) =>
       describeMirrors(this.#cluster, call),

@@ -17,9 +17,7 @@ export function describedCluster(
       inControlledShutdown: broker.inControlledShutdown,
       brokerEpoch: broker.brokerEpoch,
       ...(broker.hasHiddenReplicas && { hasHiddenReplicas: true }),
-      ...(broker.maxMetadataVersion > 0 && {
-        metadataVersions: { min: broker.minMetadataVersion, max: broker.maxMetadataVersion },
-      }),
+      metadataVersions: { min: broker.minMetadataVersion, max: broker.maxMetadataVersion },
     })),
     quorum:
       quorum === null
@@ -30,10 +28,8 @@ export function describedCluster(
             commitIndex: quorum.commitIndex,
             voters: quorum.voters.map(quorumMember),
             observers: quorum.observers.map(quorumMember),
-            ...(quorum.wantedVoterIds.length > 0 && {
-              wantedVoterIds: quorum.wantedVoterIds,
-              missingVoterIds: quorum.missingVoterIds,
-            }),
+            wantedVoterIds: quorum.wantedVoterIds,
+            missingVoterIds: quorum.missingVoterIds,
           },
     metadataVersion,
     ...(health && {

@@ -9,11 +9,9 @@ interface BrokerTime {
   readonly isTimeUnconfirmed?: boolean | null | undefined;
 }
 
-export function confirmedTime(
-  { nowMs, isTimeUnconfirmed }: BrokerTime,
-  ownMs: number,
-): number | undefined {
-  if (!nowMs) return undefined;
+export function confirmedTime(time: BrokerTime, ownMs: number): number {
+  const { isTimeUnconfirmed } = time;
+  const nowMs = time.nowMs ?? 0;
   if (!isTimeUnconfirmed || Math.abs(nowMs - ownMs) <= TOLERANCE_MS) return nowMs;
   const [broker, own] = [nowMs, ownMs].map((ms) => new Date(ms).toISOString());
   throw new OttlaError(

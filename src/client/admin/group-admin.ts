@@ -321,7 +321,7 @@ function named({ partition, topic }: TopicPartition): TopicPartition {
 
 function describedGroup(group: DescribedGroupMessage, coordinator: BrokerId): GroupDescription {
   const { generationId, groupId, leader, protocolName, protocolType, stateTimestampMs } = group;
-  const type = groupTypeOf(group);
+  const type = group.type as GroupType;
   const isClassic = type === "classic";
   const isConsumer = !isClassic || protocolType === CONSUMER_PROTOCOL_TYPE;
   return {
@@ -340,11 +340,6 @@ function describedGroup(group: DescribedGroupMessage, coordinator: BrokerId): Gr
       ...(!isClassic && reconciliationOf(member)),
     })),
   };
-}
-
-/** A broker of an older release names no type, and has only classic groups. */
-export function groupTypeOf({ type }: { readonly type: string }): GroupType {
-  return (type || "classic") as GroupType;
 }
 
 function reconciliationOf(member: DescribedMemberMessage): MemberReconciliation {

@@ -12,7 +12,7 @@ import { QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";
 import type { ListGroupsRequest } from "../cluster/messages.ts";
 import { attemptOf, type CallOptions, type Connection } from "../cluster/transport.ts";
 import { errorFrom } from "../errors.ts";
-import { type GroupState, type GroupType, groupTypeOf } from "./group-admin.ts";
+import type { GroupState, GroupType } from "./group-admin.ts";
 import type { SearchGroupsOptions } from "./types.ts";
 
 export interface GroupListing {
@@ -189,7 +189,7 @@ async function ask(
     const groups = answer.groups.map(({ groupId, members, protocolType, state, type }) => {
       return {
         groupId,
-        type: groupTypeOf({ type }),
+        type: type as GroupType,
         protocolType,
         state: state as GroupState,
         membersCount: members,

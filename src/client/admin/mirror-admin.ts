@@ -1,6 +1,5 @@
 /** The Admin's view of mirrored topics. Only `ottla mirror` changes them. */
 
-import { toOttlaError } from "../../core/model/errors.ts";
 import { type MirrorStatus, mirrorStatus } from "../../core/model/mirror-status.ts";
 import { listUncopied, type MirrorsState, type Uncopied } from "../../core/model/uncopied.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
@@ -26,11 +25,5 @@ export async function describeUncopied(
 }
 
 async function readMirrors(cluster: ClusterClient, call: Call): Promise<MirrorsState> {
-  try {
-    return (await cluster.find("DescribeMirrors", {}, { ...call, hedge: true })) as MirrorsState;
-  } catch (thrown) {
-    // A cluster with an older broker or a lower metadata.version cannot have mirrors.
-    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return { mirrors: [], nowMs: 0 };
-    throw thrown;
-  }
+  return (await cluster.find("DescribeMirrors", {}, { ...call, hedge: true })) as MirrorsState;
 }

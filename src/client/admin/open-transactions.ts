@@ -134,14 +134,13 @@ export async function findOffsetsHolder(
   return open.find(({ producerId }) => producerId === holderId);
 }
 
-/** An outage, an older broker or a missing right must not hide the rest of the report. */
+/** An outage or a missing right must not hide the rest of the report. */
 async function unlessUnavailable<Result>(work: Promise<Result>, fallback: Result): Promise<Result> {
   try {
     return await work;
   } catch (thrown) {
     const { code, retriable } = toOttlaError(thrown);
-    if (retriable || code === "UNSUPPORTED_VERSION" || code === "TOPIC_AUTHORIZATION_FAILED")
-      return fallback;
+    if (retriable || code === "TOPIC_AUTHORIZATION_FAILED") return fallback;
     throw thrown;
   }
 }

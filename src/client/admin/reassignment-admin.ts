@@ -2,7 +2,6 @@
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE, uuidFrom } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
-import { VOTERS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { withRoom } from "../../core/placement/disk-room.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { ReassignmentJobMessage, ReassignmentJobResponse } from "../cluster/messages.ts";
@@ -53,8 +52,6 @@ export async function readLayout(cluster: ClusterClient, call: CallOptions): Pro
   const repairing = moving.size > 0 ? await replicasBeforeRepair(cluster, call) : undefined;
   return {
     brokers: withRoom(brokers, (id) => disks.get(id) ?? []),
-    voters: described.quorum?.voters.map(({ id }) => id) ?? [],
-    handsOverVotes: described.metadataVersion >= VOTERS_METADATA_VERSION,
     hidingIds: described.brokers.filter((each) => each.hasHiddenReplicas).map(({ id }) => id),
     partitions: [...topics]
       .sort((left, right) => (left.name < right.name ? -1 : 1))
@@ -97,7 +94,7 @@ export async function planRemoval(
 ): Promise<ReassignmentPlan> {
   const layout = await readLayout(cluster, call);
   const isMachine = typeof subject === "string";
-  if (!isMachine && !(layout.handsOverVotes && layout.brokers.some(({ id }) => id === subject))) {
+  if (!isMachine && !layout.brokers.some(({ id }) => id === subject)) {
     return planDecommission(layout, subject, allowFewerRacks);
   }
   const request = {

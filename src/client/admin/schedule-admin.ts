@@ -40,7 +40,7 @@ export interface ScheduleListing extends ScheduleName {
   readonly timeZone: string | null;
   /** Of its key, value and headers. */
   readonly sizeBytes: number;
-  /** The principal whose rights and quota apply. Null if it was stored below metadata.version 11. */
+  /** The principal whose rights and quota apply. Null if a release before 0.4.0 stored it. */
   readonly owner: string | null;
   /** What prevents its delivery, or would if it were due now. */
   readonly stopped: ScheduleStop | null;

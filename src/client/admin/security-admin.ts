@@ -108,7 +108,7 @@ export interface CallerDescription {
   /** The token's `sub` claim. */
   readonly subject: string | null;
   readonly isSuperUser: boolean;
-  /** Whether the broker applies the ACLs of groups: it has an authorizer, a groups claim and `metadata.version` 12. */
+  /** Whether the broker applies the ACLs of groups: it has an authorizer and a groups claim. */
   readonly groupsEnabled: boolean;
   /** The client's IP address, as ACLs see it. */
   readonly host: string;
@@ -298,14 +298,8 @@ export function describedAcl(message: AclMessage): AclBinding {
   return bindingOf(message as AclBinding);
 }
 
-export function explanation(
-  { acl, allowed, groups, reason, rule }: ExplainAclResponse,
-  asked: AclQuestion,
-): AclExplanation {
-  if (asked.groups?.length && groups.length === 0) {
-    const message = "the broker runs an older release, which ignores groups; upgrade it first";
-    throw new OttlaError("UNSUPPORTED_VERSION", message, { field: "question.groups" });
-  }
+export function explanation(response: ExplainAclResponse): AclExplanation {
+  const { acl, allowed, groups, reason, rule } = response;
   return {
     ...(groups.length > 0 && { groups }),
     allowed,

@@ -25,9 +25,9 @@ export interface ShareGroupOffset extends TopicPartition {
 export interface ShareGroupDiagnosis {
   /** `lostCount` counts the unfinished records that have left the log. */
   readonly partitions: readonly (ShareGroupOffset & { readonly lostCount: number })[];
-  /** Null below `metadata.version` 11, where brokers report neither problems nor losses. */
+  /** Null if the group does not exist. */
   readonly problems: readonly QueueProblem[] | null;
-  /** The members that still send heartbeats. Null below `metadata.version` 11. */
+  /** The members that still send heartbeats. Null if the group does not exist. */
   readonly workers: number | null;
   /** Null if the broker does not say, or the caller may not describe the topic. */
   readonly deadLetterTopic: string | null;

@@ -157,13 +157,13 @@ export interface BrokerDescription {
   }[];
   /** Empty if the broker has no rack. */
   readonly rack: string;
-  /** `broker.machine`, or else the advertised host. Absent if a release up to 0.4.0 answered. */
+  /** `broker.machine`, or else the advertised host. Absent if the broker has not reported it yet. */
   readonly machine?: string;
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
   readonly brokerEpoch: number;
-  /** The levels of `metadata.version` that the broker supports. Absent if release 0.1.0 answered. */
-  readonly metadataVersions?: { readonly min: number; readonly max: number };
+  /** The levels of `metadata.version` that the broker supports. */
+  readonly metadataVersions: { readonly min: number; readonly max: number };
   /** Set if it may hold replicas of topics that the caller may not describe. */
   readonly hasHiddenReplicas?: true;
 }
@@ -229,13 +229,13 @@ export interface ClusterDescription {
     readonly commitIndex: number;
     readonly voters: readonly QuorumMember[];
     readonly observers: readonly QuorumMember[];
-    /** The voters that the cluster should have. Absent if release 0.5.0 or older answered. */
+    /** The voters that the cluster should have. */
     readonly wantedVoterIds?: readonly BrokerId[];
     /** Those of them that do not answer, or do not vote yet. */
     readonly missingVoterIds?: readonly BrokerId[];
   } | null;
   readonly metadataVersion: number;
-  /** With `includeProblems`, the most serious first. Absent if release 0.4.0 or older answered. */
+  /** With `includeProblems`, the most serious first. */
   readonly problems?: readonly ClusterProblem[];
 }
 

@@ -101,9 +101,8 @@ const LEAVE_MS = 30_000;
  *
  * In a group, iteration also throws the errors of rebalance callbacks, and errors that end the
  * membership: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL and
- * INVALID_SESSION_TIMEOUT, and with `groupProtocol` "consumer" UNSUPPORTED_VERSION,
- * UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION and UNRELEASED_INSTANCE_ID. The latter recur until
- * `subscribe` is called again.
+ * INVALID_SESSION_TIMEOUT, and with `groupProtocol` "consumer" UNSUPPORTED_ASSIGNOR,
+ * INVALID_REGULAR_EXPRESSION and UNRELEASED_INSTANCE_ID. The latter recur until `subscribe` is called again.
  */
 export class Consumer<Key = Buffer | null, Value = Buffer | null>
   implements AsyncDisposable, AsyncIterable<Message<Key, Value>>

@@ -180,7 +180,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
    * - TRANSACTION_ABORTED: nothing is visible, and the transaction may be run again.
    * - PRODUCER_FENCED: nothing is visible, and this producer cannot be used any more.
    * - TRANSACTION_OUTCOME_UNKNOWN: the commit got no answer. It may have taken effect, or may still.
-   * - Any other error, such as UNSUPPORTED_VERSION: the callback was not called.
+   * - Any other error, such as TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the callback was not called.
    */
   async transaction<Result>(
     callback: (transaction: Transaction<Key, Value>) => Result,

@@ -4,7 +4,6 @@ import { utf8 } from "../../core/base/bytes.ts";
 import { partitionOfKey } from "../../core/base/murmur2.ts";
 import { partitionOfDeduplication } from "../../core/model/deduplication.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { JOBS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import {
   partitionOfSchedule,
   SCHEDULE_HEADERS,
@@ -31,12 +30,6 @@ export interface ScheduledSendsOptions {
 export interface Wrapping {
   readonly headers: readonly RecordHeader[];
   readonly id: string | undefined;
-  readonly deduplicates: boolean;
-}
-
-interface Found {
-  /** Of `__scheduled`, which never gains partitions. */
-  readonly partitions: number;
   readonly deduplicates: boolean;
 }
 
@@ -102,8 +95,8 @@ export function scheduleHeaders(
 
 export class ScheduledSends {
   readonly #options: ScheduledSendsOptions;
-  #found: Found | undefined;
-  #finding: Promise<Found> | undefined;
+  /** Of `__scheduled`, which never gains partitions. A promise while the brokers are asked. */
+  #partitionsCount: number | Promise<number> | undefined;
   readonly #targets = new Map<
     string,
     { readonly count: Promise<number>; readonly askedMs: number }
@@ -121,7 +114,7 @@ export class ScheduledSends {
     { deduplicates, headers, id }: Wrapping,
     prepared: PreparedRecord | Promise<PreparedRecord>,
   ): PreparedRecord | Promise<PreparedRecord> {
-    const count = this.#count(deduplicates);
+    const count = this.#count();
     const { partitioner } = this.#options;
     const finish = (
       record: PreparedRecord,
@@ -172,22 +165,21 @@ export class ScheduledSends {
     return Math.floor(this.#unkeyedCount++ / STICKY_COUNT) % count;
   }
 
-  /** An older cluster refuses this call. It would take `__scheduled` for an ordinary topic. */
-  #count(mustDeduplicate: boolean): number | Promise<number> {
+  #count(): number | Promise<number> {
     const { cluster, maxBlockMs } = this.#options;
-    const known = this.#found;
-    if (known !== undefined && (known.deduplicates || !mustDeduplicate)) return known.partitions;
-    this.#finding ??= cluster
+    this.#partitionsCount ??= cluster
       .find("FindSchedules", { create: true }, { timeoutMs: maxBlockMs, hedge: true })
-      .finally(() => {
-        this.#finding = undefined;
-      });
-    return this.#finding.then((found) => {
-      this.#found = found;
-      if (found.deduplicates || !mustDeduplicate) return found.partitions;
-      const message = `deduplication needs metadata.version ${JOBS_METADATA_VERSION}: upgrade the brokers, and run \`ottla cluster upgrade\``;
-      throw new OttlaError("UNSUPPORTED_VERSION", message, { field: "deduplication" });
-    });
+      .then(
+        ({ partitions }) => {
+          this.#partitionsCount = partitions;
+          return partitions;
+        },
+        (thrown: unknown) => {
+          this.#partitionsCount = undefined;
+          throw thrown;
+        },
+      );
+    return this.#partitionsCount;
   }
 
   #targetCount(topic: string): Promise<number> {

@@ -3,7 +3,7 @@
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ParsedSchema, SchemaType } from "../../core/model/schema-types.ts";
-import { frame, ID_BYTES, withLength, writeId } from "../../schema/framing.ts";
+import { ID_BYTES, writeId } from "../../schema/framing.ts";
 import { checkArray, checkOptional, checkString, invalidArgument } from "../arguments.ts";
 import type { RecordContext } from "../serializers.ts";
 import { LookupCache } from "./cache.ts";
@@ -45,17 +45,14 @@ export interface SchemaSerializerOptions {
   readonly useSchemaId?: number | undefined;
 }
 
-export interface AvroSerializerOptions extends SchemaSerializerOptions {
-  /** Write a length before a value of the schema `"bytes"`. Confluent's clients expect none. */
-  readonly bytesLengthPrefix?: boolean | undefined;
-}
+export type AvroSerializerOptions = SchemaSerializerOptions;
 
 export interface ProtobufSerializerOptions extends SchemaSerializerOptions {
   /** The message's full name. Default: the first message of the file. */
   readonly messageName?: string | undefined;
 }
 
-type Options = AvroSerializerOptions & ProtobufSerializerOptions;
+type Options = ProtobufSerializerOptions;
 
 /** Returns a promise only if the topic's schema id is not cached. Null stays a tombstone. */
 export type SchemaSerializer<Value> = (
@@ -67,7 +64,7 @@ export function avroSerializer<Value = unknown>(
   registry: SchemaRegistry,
   options: AvroSerializerOptions,
 ): SchemaSerializer<Value> {
-  const valid = checked("avroSerializer", options, ["bytesLengthPrefix"]);
+  const valid = checked("avroSerializer", options);
   return serializer(new Writers(registry, "AVRO", valid));
 }
 
@@ -137,8 +134,6 @@ class Writers {
 
   encode({ id, schema }: Writer, value: unknown): Buffer {
     try {
-      if (schema.isRaw && this.#options.bytesLengthPrefix === true)
-        return frame(id, withLength(schema.encode(value)));
       return writeId(id, bufferOf(schema.encode(value, this.#options, ID_BYTES)));
     } catch (thrown) {
       const field = this.#options.isKey === true ? "key" : "value";
@@ -241,7 +236,6 @@ function checked(call: string, options: Options, extra: readonly string[] = []):
       `${STRATEGIES.join(", ")} or a function`,
     );
   }
-  checkOptional("bytesLengthPrefix", options.bytesLengthPrefix, "boolean");
   checkArray("references", options.references ?? []);
   checkString("messageName", options.messageName ?? "");
   checkedInteger("latestCacheTtlMs", options.latestCacheTtlMs ?? 0, 0);

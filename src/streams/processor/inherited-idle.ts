@@ -1,6 +1,6 @@
 /**
- * For programs of 0.4.0, in which only windows had `closeAfterIdleMs`. They rely on the joins, timers
- * and windows before such a window to follow the wall clock without having the option.
+ * A join, timer or window without `closeAfterIdleMs` follows the wall clock if all its results go to
+ * steps with the option. Otherwise it would hold back the results that those steps wait for.
  */
 import { reachable, type Step } from "./graph.ts";
 import { holdsResults } from "./quiet-time.ts";

@@ -438,7 +438,7 @@ export class TaskInputs implements Inputs {
     const { clockMs, saved, seenMs } = decodeNote(note);
     const { clock } = this.timeOf(step);
     const upstream = timing.writerOf(step)?.keyTopic;
-    const { keepsOffsetOrder, writersOf } = this.#options;
+    const { writersOf } = this.#options;
     const writers = (): number =>
       this.#isOrdered ? (writersOf?.(topic) ?? tasksOf(this.#naming.topic(upstream!))) : 0;
     const limits = {
@@ -449,7 +449,7 @@ export class TaskInputs implements Inputs {
     const jumps =
       !upstream && timing.usesTime(step) ? new Jumps(limits, clockMs, binaryOf) : undefined;
     const input = upstream
-      ? new RepartitionInput(topic, { writers, keepsOffsetOrder, heldBytes, offset, saved })
+      ? new RepartitionInput(topic, { writers, heldBytes, offset, saved })
       : new TopicInput(
           topic,
           () => hasUnfetched(topic) || jumps?.waitingOffset !== undefined,

@@ -13,7 +13,6 @@ export class CheckedClock implements Clock {
   /** The cluster time at which the monotonic clock was 0. */
   #originMs = -Infinity;
   #dueMs = -Infinity;
-  #hasAnswer = false;
 
   constructor(machine: Clock, admin: Admin) {
     this.#machine = machine;
@@ -22,14 +21,13 @@ export class CheckedClock implements Clock {
 
   /** Call it before the first `wallMs`. */
   async prepare(signal: AbortSignal): Promise<void> {
-    if (!this.#hasAnswer) await this.#refresh(signal);
+    if (this.#originMs === -Infinity) await this.#refresh(signal);
   }
 
   async #refresh(signal?: AbortSignal): Promise<void> {
     this.#dueMs = this.monotonicMs() + REFRESH_MS;
     const clusterMs = await this.#admin.clusterTime({ signal });
-    this.#hasAnswer = true;
-    if (clusterMs !== undefined) this.#originMs = clusterMs - this.monotonicMs();
+    this.#originMs = clusterMs - this.monotonicMs();
   }
 
   monotonicMs(): number {

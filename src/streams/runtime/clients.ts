@@ -91,22 +91,15 @@ export class Clients {
     }
   }
 
-  /** For each former mirror, whether it failed over. Undefined if a broker before 0.5.0 refuses to say. */
-  async failovers(signal: AbortSignal): Promise<Map<string, boolean> | undefined> {
-    try {
-      const { mirrors } = await this.feed.cluster.find(
-        "DescribeMirrors",
-        { statesOnly: true },
-        { signal, timeoutMs: MIRRORS_TIMEOUT_MS, hedge: true },
-      );
-      const writable = mirrors.filter(({ state }) => state === "promoted");
-      return new Map(writable.map(({ hasFailedOver, name }) => [name, hasFailedOver]));
-    } catch (thrown) {
-      const { code } = toOttlaError(thrown);
-      if (code === "CLUSTER_AUTHORIZATION_FAILED") return undefined;
-      if (code === "UNSUPPORTED_VERSION") return new Map();
-      throw thrown;
-    }
+  /** For each former mirror, whether it failed over. */
+  async failovers(signal: AbortSignal): Promise<Map<string, boolean>> {
+    const { mirrors } = await this.feed.cluster.find(
+      "DescribeMirrors",
+      { statesOnly: true },
+      { signal, timeoutMs: MIRRORS_TIMEOUT_MS, hedge: true },
+    );
+    const writable = mirrors.filter(({ state }) => state === "promoted");
+    return new Map(writable.map(({ hasFailedOver, name }) => [name, hasFailedOver]));
   }
 
   /** Undefined if the topic does not exist. */

@@ -48,7 +48,6 @@ export class Instance {
     parts: Omit<
       TaskParts,
       | "batchSizes"
-      | "hasOldPeer"
       | "onProgress"
       | "limits"
       | "feed"
@@ -68,7 +67,7 @@ export class Instance {
     const { advertisedUrl: url, applicationId, sessionTimeoutMs } = settings;
     const outlines = plan.subtopologies.map(({ isLinked, sinks, sources, stores }) => ({
       sources: sources.map(({ topic }) => topic).sort(),
-      // 0.3.0 passes on no watermarks. With one more store, this version gets the tasks.
+      // Instances of 0.6.0 list the same entries, and other outlines would count as another topology.
       stores: [
         ...stores.map(({ name }) => name),
         ...(isLinked
@@ -111,7 +110,6 @@ export class Instance {
     this.parts = {
       ...parts,
       feed,
-      hasOldPeer: () => this.assignor.hasOldPeer,
       subtopologies: plan.subtopologies,
       runsAll: () => this.#runsAll(plan),
       newState: ({ stores }, partition) =>
@@ -180,7 +178,6 @@ export class Instance {
     const records = this.tasks.all().reduce((sum, task) => sum + task.changelogRecords, 0);
     const untilMs = clients.nowMs() + settings.handoverTimeoutMs;
     const mayGoOn = (): boolean =>
-      this.assignor.awaited !== undefined &&
       !this.assignor.isAlone &&
       this.tasks.all().length > 0 &&
       clients.nowMs() < untilMs &&
@@ -271,7 +268,7 @@ export class Instance {
     feed.group.subscribe(topics.sources, {
       onAssigned: async (partitions) => {
         tasks.onAssigned(partitions);
-        await tasks.warmUp(this.assignor.isCurrent ? (this.assignor.awaited ?? []) : []);
+        await tasks.warmUp(this.assignor.isCurrent ? this.assignor.awaited : []);
         void this.#reportWarm();
       },
       onRevoked: (partitions) => tasks.onRevoked(partitions),

@@ -59,8 +59,6 @@ export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGloba
   readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
   readonly batchSizes: Map<string, BatchSize>;
-  /** Whether an instance of 0.3.0 could get the tasks back. */
-  readonly hasOldPeer: () => boolean;
   /** Whether every task of the application is running in this instance. */
   readonly runsAll: () => boolean;
   /** A task has started, a transaction has committed, or a watermark has advanced without one. */
@@ -347,11 +345,11 @@ export class Task {
 
   #metadata(time: string, offset: number): string {
     const { inputs, openSteps: open } = this.#running();
-    const { outputs, stores } = this.subtopology;
+    const { outputs } = this.subtopology;
     const hasWaitingRecords =
       inputs.held.length > 0 || hasProcessedFrom(decodeNote(time).saved, offset);
     const notes = { time, offset, hasWaitingRecords, open, outputs };
-    return withInputNotes(this.#state.notes(), notes, stores[0]?.name);
+    return withInputNotes(this.#state.notes(), notes);
   }
 
   onCommitted(): void {
@@ -531,7 +529,6 @@ export class Task {
       partition: this.partition,
       tasksOf: this.#parts.tasksOf,
       writersOf: (topic) => this.marks.get(topic)?.latest?.watermarks.length,
-      keepsOffsetOrder: this.#parts.hasOldPeer,
       committed: this.#noted,
       newestMs: (topic, newestOf) => this.#parts.newest.of(topic, newestOf, signal),
       replayed: this.#parts.topics.passes.judge(this.partition, signal),

@@ -1,5 +1,4 @@
 /** Finds the streams applications that write this one's inputs, and reads their groups' offsets. */
-import { groupTypeOf } from "../../client/admin/group-admin.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { decodeNote } from "../core/time/stamps.ts";
 import type { Subtopology } from "../plan.ts";
@@ -65,7 +64,7 @@ export class Writers {
     for (const [id, count] of this.#others) if (counts.get(id) !== count) this.#others.delete(id);
     const unread = groups.filter(
       (group) =>
-        groupTypeOf(group) === "classic" &&
+        group.type === "classic" &&
         !this.#others.has(group.groupId) &&
         group.groupId !== settings.applicationId,
     );

@@ -10,7 +10,6 @@ test.each([-86_400_000, 86_400_000])(
   "a client's clock that is off by %d ms confirms nothing",
   (offMs) => {
     expect(confirmedTime({ nowMs }, nowMs + offMs)).toBe(nowMs);
-    expect(confirmedTime({}, nowMs + offMs)).toBeUndefined();
     const unconfirmed = { nowMs, isTimeUnconfirmed: true };
     expect(confirmedTime(unconfirmed, nowMs + 1_000)).toBe(nowMs);
     expect(() => confirmedTime(unconfirmed, nowMs + offMs)).toThrow(
@@ -19,8 +18,8 @@ test.each([-86_400_000, 86_400_000])(
   },
 );
 
-test("a streams application keeps its reading when an older broker answers", async () => {
-  const clusterTime = vi.fn().mockResolvedValueOnce(nowMs).mockResolvedValue(undefined);
+test("a streams application keeps its reading while no broker answers", async () => {
+  const clusterTime = vi.fn().mockResolvedValueOnce(nowMs).mockRejectedValue(new Error("down"));
   let monotonicMs = 0;
   const clock = new CheckedClock({ monotonicMs: () => monotonicMs, wallMs: () => 5 }, {
     clusterTime,
@@ -28,7 +27,7 @@ test("a streams application keeps its reading when an older broker answers", asy
   await clock.prepare(new AbortController().signal);
   monotonicMs = 10_000;
   clock.wallMs();
-  await vi.waitFor(() => expect(clusterTime).toHaveResolvedTimes(2));
+  await vi.waitFor(() => expect(clusterTime).toHaveBeenCalledTimes(2));
   expect(clock.wallMs()).toBe(nowMs + 10_000);
 });
 

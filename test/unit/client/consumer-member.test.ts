@@ -3,7 +3,6 @@ import { expect, it } from "vitest";
 import type { GroupResponse } from "../../../src/client/cluster/messages.ts";
 import { GroupCore } from "../../../src/client/consumer/group/core/group-core.ts";
 import { groupOptions } from "../../../src/client/consumer/group/options.ts";
-import { OttlaError } from "../../../src/core/model/errors.ts";
 
 const OFFSET = { topic: "t", topicId: "", partition: 0, offset: 7, leaderEpoch: 0, metadata: "" };
 const POLL_MS = 60_000;
@@ -110,11 +109,4 @@ it.each([
   expect(drain().calls).toEqual([]);
   answer({ consumerHeartbeat: {} });
   expect(drain().beat).toMatchObject({ memberId: "m2", memberEpoch: 0 });
-});
-
-it("fails clearly if the broker does not know the call", () => {
-  const { core, drain } = joined();
-  drain(5_000);
-  core.onStreamLost(1, new OttlaError("INVALID_REQUEST", "call is missing", { field: "call" }), 0);
-  expect(core.member.failure?.code).toBe("UNSUPPORTED_VERSION");
 });

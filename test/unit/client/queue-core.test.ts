@@ -93,8 +93,6 @@ function setUp(leaders: readonly number[], { prefetch = 0 } = {}) {
       correlationId: ids.get(call)!,
       lockDurationMs: 10_000,
       deliveryCountLimit: 5,
-      keepsLocks: true,
-      renewsWhileReceiving: true,
       lockGraceMs: 3_333,
       forbidsRenewals: false,
       paused: false,
@@ -204,16 +202,6 @@ describe("outcomes", () => {
       expect(rangesOf([record!], "outcome")).toMatchObject([{ uncounted: true, delayMs: 60_000 }]);
     },
   );
-
-  it.each([
-    [{ keepsLocks: false }, /needs metadata.version 11 or higher: run `ottla cluster upgrade`/],
-    [{ renewsWhileReceiving: false }, /needs brokers of release 0.6.0 or later/],
-  ])("hands back the records of a broker with %j, and stops", (terms, message) => {
-    const { answer, fatal, step } = setUp([1]);
-    step(2);
-    expect(answer("1 fetch 2", { count: 2, ...terms })).toEqual([]);
-    expect([step(0), fatal]).toEqual([["1 release 0-1"], [expect.stringMatching(message)]]);
-  });
 });
 
 describe("locks", () => {

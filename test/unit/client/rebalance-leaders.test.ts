@@ -9,7 +9,6 @@ function layout(isr: readonly number[]): Layout {
   const ids = [1, 2, 3];
   return {
     brokers: ids.map((id) => ({ id, rack: null, live: true, roomBytes: Infinity })),
-    voters: [],
     partitions: ids.map((_, partition) => ({
       topic: "t",
       partition,

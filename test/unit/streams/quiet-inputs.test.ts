@@ -136,9 +136,14 @@ it("commit metadata keeps an input's notes, and tells when 0.4.0 has open steps"
     open: [{ id: 5, positionMs: 0 }],
     outputs: [9, 4],
   };
-  const metadata = withInputNotes("streams/1 n:T:3", notes, "n");
+  const metadata = withInputNotes("streams/1 n:T:3", notes);
   expect(decodeInputNotes(metadata)).toEqual(notes);
   expect(decodeStoreNotes(metadata)).toEqual([{ store: "n", topicId: "T", end: 3 }]);
+  // 0.6.0 repeats a store's name in the word for waiting records, and flags open steps.
+  const stored = metadata.replace("waiting", "n").replace(":7 : :", ":7 :0 :");
+  expect(stored).toContain(" n::Infinity :a,b :7 :0 :");
+  expect(decodeInputNotes(stored)).toEqual(notes);
+  expect(decodeStoreNotes(stored)).toEqual(decodeStoreNotes(metadata));
   expect(decodeInputNotes("streams/1 n:T:3 :a :7").open).toEqual([]);
   expect(decodeInputNotes("streams/1 n:T:3 :a :7 :1.5").open).toBeUndefined();
 });

@@ -72,24 +72,16 @@ it.each([1, Infinity])(
   },
 );
 
-it("takes each record once, even if positions go back or the order changes", () => {
+it("takes each record once, even if positions go back", () => {
   for (let seed = 0; seed < 100; seed++) {
     const prng = new Prng(seed);
     const log = logOf(60, (offset) => [prng.below(4), (offset >> 2) + prng.below(5)]);
-    const keepsOffsetOrder = (): boolean => prng.chance(seed % 2, 3);
     const { taken } = read(log, prng, {
       writers: () => 4,
       heldBytes: prng.pick([1, 5_000]),
-      keepsOffsetOrder,
     });
     expect(taken.sort((one, other) => one - other)).toEqual([...log.keys()]);
   }
-});
-
-it("processes nothing beyond its offset while 0.3.0 could take over", () => {
-  const log = logOf(60, (offset) => [offset % 2, offset + 100 * (offset % 2)]);
-  const options = { writers: () => 2, heldBytes: 1, keepsOffsetOrder: () => true };
-  expect(read(log, new Prng(1), options)).toEqual({ taken: [...log.keys()], longest: 3 });
 });
 
 it("waits for a writer that is gone only until its records are read", () => {

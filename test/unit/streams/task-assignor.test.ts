@@ -1,13 +1,20 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { utf8 } from "../../../src/core/base/bytes.ts";
+import { text, utf8 } from "../../../src/core/base/bytes.ts";
 import type { AssignorMember } from "../../../src/core/group/assignors/assignor.ts";
-import { TaskAssignor, TIME_STORE } from "../../../src/streams/runtime/core/task-assignor.ts";
+import { TaskAssignor, taskId } from "../../../src/streams/runtime/core/task-assignor.ts";
 
 const sources = ["orders", "rates"];
 
 function assignorOf(id: string, local: string[] = [], url = `http://${id}`): TaskAssignor {
-  return new TaskAssignor(id, () => ({ url, local, outlines: [{ sources, stores: ["sums"] }] }));
+  const outlines = [{ sources, stores: ["sums"] }];
+  return new TaskAssignor(id, () => ({ url, local, outlines, warm: [] }));
+}
+
+/** The report of a member that has restored these tasks, so that they can move to it at once. */
+function warmFor(id: string, tasks: readonly number[]): Uint8Array {
+  const warm = tasks.map((task) => taskId(sources, task));
+  return utf8(JSON.stringify({ ...JSON.parse(text(assignorOf(id).userData())), warm }));
 }
 
 function member(
@@ -47,7 +54,7 @@ it("never assigns another member's task, and is balanced after the second rebala
       const round = (owned: (readonly number[])[]) =>
         assign(
           tasks.length,
-          owned.map((each, id) => member(`m${id}`, each)),
+          owned.map((each, id) => member(`m${id}`, each, warmFor(`m${id}`, tasks))),
         );
       const first = round(
         Array.from({ length }, (_, id) => tasks.filter((task) => ownerOf[task] === id)),
@@ -84,14 +91,4 @@ it("tells members each other's URLs, and notices its own outdated one", () => {
   expect(own.onShared(shared)).toBe(true);
   expect([own.urlOf("orders", 0), own.urlOf("orders", 1)]).toEqual([undefined, "http://b"]);
   expect(assignorOf("a", [], "http://moved").onShared(shared)).toBe(false);
-});
-
-it("notices a member that runs its topology without watermarks", () => {
-  const outlines = [{ sources, stores: ["sums", `${TIME_STORE}orders`] }];
-  const own = new TaskAssignor("a", () => ({ url: "", local: [], outlines }));
-  const isOld = (other: AssignorMember): boolean => {
-    own.onShared(own.share([member("a", [], own.userData()), other], new Map()));
-    return own.hasOldPeer;
-  };
-  expect([member("b", []), member("b", [], own.userData())].map(isOld)).toEqual([true, false]);
 });

@@ -94,11 +94,6 @@ export function checkPlan(
     refusals: [...general, ...refusals],
     warnings: [
       ...(topicsHidden ? [HIDDEN_WARNING] : []),
-      ...(brokerId !== null && layout.voters.includes(brokerId) && !layout.handsOverVotes
-        ? [
-            `Broker ${brokerId} is a voter. Remove it from controller.quorum.voters on all brokers and do a rolling restart, or the quorum tolerates one failure fewer once it stops. Do that first: a drained broker that restarts is an ordinary broker again.`,
-          ]
-        : []),
       ...spreadWarnings(layout, leavingBrokers(request), moves),
     ],
   };

@@ -103,7 +103,7 @@ export class Transactions<Key, Value> {
         },
         { timeoutMs: cluster.options.requestTimeoutMs, signal: this.#closed.signal },
       )
-      // An older broker lacks the call. If the id is lost, the next transaction reports that.
+      // If the id is lost, the next transaction reports that.
       .catch(() => undefined);
   }
 

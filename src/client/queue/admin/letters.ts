@@ -153,13 +153,9 @@ export function marksOf(
   while (sent.has(offset)) offset++;
   const above = [...sent].filter((each) => each > offset).sort((left, right) => left - right);
   if (above.length > MARKED_COUNT) return undefined;
-  // Release 0.3.0 reads single offsets only, so runs are written only where those do not fit.
-  let metadata = above.slice(0, maxBytes).join();
-  if (metadata.length > maxBytes) {
-    const part = (one: number): string =>
-      !sent.has(one - 1) ? `,${one}` : sent.has(one + 1) ? "" : `-${one}`;
-    metadata = above.map(part).join("").slice(1);
-  }
+  const part = (one: number): string =>
+    !sent.has(one - 1) ? `,${one}` : sent.has(one + 1) ? "" : `-${one}`;
+  const metadata = above.map(part).join("").slice(1);
   return metadata.length > maxBytes ? undefined : { offset, metadata };
 }
 

@@ -1,7 +1,7 @@
 /** Describes and pauses a queue, for the SDK and the HTTP API alike. */
 import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { type QueueProblem, queueProblem } from "../../../core/model/queue-problems.ts";
+import { queueProblem } from "../../../core/model/queue-problems.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { ShareGroupDiagnosis } from "../../admin/share-offsets.ts";
 import type { CallOptions } from "../../admin/types.ts";
@@ -58,7 +58,7 @@ export async function describeQueue(
   const { admin } = clients;
   const { deadLetterTopic, paused } = await settingsOf(admin, groupId);
   const [jobs, letters] = await Promise.all([
-    jobsOf(admin, groupId, paused),
+    jobsOf(admin, groupId),
     lettersOf(clients, groupId, deadLetterTopic, own),
   ]);
   const problems = [...jobs.problems, ...letters.problems];
@@ -166,7 +166,7 @@ async function letterTopicOf(admin: Admin, groupId: string): Promise<string | nu
   }
 }
 
-async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise<Jobs> {
+async function jobsOf(admin: Admin, groupId: string): Promise<Jobs> {
   try {
     // The members are hidden if one of their topics is.
     const membersCount = await workersOf(admin, groupId, PATIENT).catch((thrown: unknown) => {
@@ -175,15 +175,7 @@ async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise
     });
     const diagnosis = await admin.diagnoseShareGroup(groupId, PATIENT);
     const workers = diagnosis.workers ?? membersCount;
-    const counts = { workers, ...countJobs(diagnosis) };
-    if (diagnosis.problems !== null) return { ...counts, problems: diagnosis.problems };
-    // Older brokers report no problems, but these two are plain to see.
-    const plain: QueueProblem[] = [];
-    if (isPaused) plain.push(queueProblem("paused", "The queue is paused."));
-    else if (workers === 0 && counts.partitions.some(({ waiting }) => waiting)) {
-      plain.push(queueProblem("no-workers", "Jobs are waiting, and the queue has no worker."));
-    }
-    return { ...counts, problems: plain };
+    return { workers, ...countJobs(diagnosis), problems: diagnosis.problems ?? [] };
   } catch (thrown) {
     const message = `The group's coordinator is unavailable, so workers and jobs cannot be counted: ${outageOf(thrown)}.`;
     const problems = [queueProblem("coordinator-unavailable", message)];

@@ -225,8 +225,7 @@ class Redrive {
     const sendOne = async (letter: RawRecord, at: number): Promise<void> => {
       const job = jobs[at];
       if (job instanceof OttlaError) throw job;
-      if (job !== undefined)
-        await sendJob(this.#clients, letter, { ...job, ...(timestamp && { timestamp }) });
+      if (job !== undefined) await sendJob(this.#clients, letter, { ...job, timestamp });
       this.#counts[job === undefined ? "skipped" : "sent"]++;
       sent.add(letter.offset);
     };

@@ -9,7 +9,6 @@
 
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
-import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type {
   ShareCallMessage,
   SharePartitionResultMessage,
@@ -30,7 +29,7 @@ const RECOVERY_MS = 3_000;
 /** A member tells leaders that it is full only after this long, so that quick jobs cost no messages. */
 const FULL_MS = 25;
 /** Errors of a stream that opening another one cannot cure. */
-const FATAL = new Set(["UNSUPPORTED_VERSION", "INVALID_GROUP_ID", "INVALID_REQUEST"]);
+const FATAL = new Set(["INVALID_GROUP_ID", "INVALID_REQUEST"]);
 
 export interface QueueCoreOptions extends LockOptions, OutboxOptions {
   /** Topics, the most urgent first. Default: all are alike. */
@@ -208,12 +207,7 @@ export class QueueCore {
     }
     if (count > 0) this.#lockDurationMs = terms.lockDurationMs;
     this.isPaused = response.paused;
-    const refusal = count > 0 ? unsupportedError(brokerId, terms) : undefined;
-    if (refusal === undefined) return acquired.filter(({ records }) => records.length > 0);
-    for (const { records } of acquired)
-      for (const record of records) this.locks.handBack(record, refusal);
-    this.#effects.onFatal(refusal);
-    return [];
+    return acquired.filter(({ records }) => records.length > 0);
   }
 
   /** A response is still arriving, and the driver has told the broker, which then renews all locks. */
@@ -458,15 +452,4 @@ export class QueueCore {
     if (isCurrent || this.#isBefore(dueMs, nowMs)) return;
     leader.startFetch(plan, nowMs);
   }
-}
-
-/** Only a broker that has given out records surely knows its cluster's level. */
-function unsupportedError(brokerId: BrokerId, terms: LockTerms): OttlaError | undefined {
-  if (!terms.renewsWhileReceiving) {
-    const message = `a queue consumer needs brokers of release 0.6.0 or later: upgrade broker ${brokerId}`;
-    return new OttlaError("UNSUPPORTED_VERSION", message);
-  }
-  if (terms.keepsLocks) return undefined;
-  const message = `a queue consumer needs metadata.version ${JOBS_METADATA_VERSION} or higher: run \`ottla cluster upgrade\``;
-  return new OttlaError("UNSUPPORTED_VERSION", message, { field: "metadata.version" });
 }

@@ -54,7 +54,7 @@ export function watermarkAt(timeMs: number): Watermark {
 /** A queue whose latest removals can be undone until the next `compact`. */
 export class Lane<Item extends Entry = Entry> {
   /** False for records whose order is unknown. */
-  movesTime: boolean;
+  readonly movesTime: boolean;
   #entries: Item[] = [];
   #head = 0;
 

@@ -67,7 +67,6 @@ class WriterLane extends Lane {
 export interface RepartitionOptions {
   /** The number of upstream tasks, or 0 if their order does not matter. */
   readonly writers: () => number;
-  readonly keepsOffsetOrder?: (() => boolean) | undefined;
   readonly heldBytes: number;
   /** The committed offset, and what was saved with it. */
   readonly offset: number;
@@ -80,7 +79,7 @@ export class RepartitionInput implements Input {
   seenMs = NO_TIME;
   reachedMs = NO_TIME;
   readonly #options: RepartitionOptions;
-  /** Records without a position: those of 0.3.0, or of a topology that needs no order. */
+  /** Records without a position: those that 0.3.0 stored, or of a topology that needs no order. */
   readonly #unstamped = new WriterLane(false);
   readonly #writers: WriterLane[] = [];
   /** By the task's earlier owners. */
@@ -166,11 +165,8 @@ export class RepartitionInput implements Input {
 
   next(): Lane | undefined {
     if (this.#isResuming()) return undefined;
-    const isByOffset = this.#options.keepsOffsetOrder?.() === true;
-    const lane = isByOffset ? this.#oldest() : this.#earliest();
-    if (lane?.head === undefined) return undefined;
-    lane.movesTime = !isByOffset && lane !== this.#unstamped;
-    return lane;
+    const lane = this.#earliest();
+    return lane?.head === undefined ? undefined : lane;
   }
 
   watermark(): Watermark {

@@ -156,11 +156,11 @@ export class HeldEvents {
     return { drops, failures };
   }
 
-  /** Returns undefined if the step cannot hold events. 0.3.0 would not find them. */
+  /** Returns undefined if the step cannot hold events. */
   *#encodeEarly(holder: Holder, taken: readonly Taken[], sides: Sides): Steps<Early[] | undefined> {
     const { inputs, options, timing } = this.#parts;
     const { forms, step } = holder;
-    if (holder.isUnordered || options.keepsOffsetOrder?.()) return undefined;
+    if (holder.isUnordered) return undefined;
     const early: Early[] = [];
     for (const [side, events] of (step.kind === "lookup" ? sides.slice(0, 1) : sides).entries()) {
       for (const event of events) {

@@ -101,10 +101,7 @@ async function checkDeletable(
   topics: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  const limits = await admin.describeTopicLimits({ signal }).catch((thrown: unknown) => {
-    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return [];
-    throw thrown;
-  });
+  const limits = await admin.describeTopicLimits({ signal });
   for (const limit of limits) {
     const topic = topics.find((name) => name.startsWith(limit.prefix));
     if (topic === undefined || !limit.deletionProtection) continue;

@@ -3,7 +3,6 @@
  * commit. The next owner uses it to detect a renamed store, and a leader that reports a stale end.
  */
 
-import { LIMITS } from "../../../core/model/limits.ts";
 import { hasNotes, NOTES_MARK as MARK } from "../../../core/model/streams-marks.ts";
 import { decodeNumbers, encodeNumbers, type OpenStep } from "../../core/time/stamps.ts";
 import { HELD_SUFFIX } from "../../plan.ts";
@@ -23,24 +22,22 @@ export interface InputNotes {
   readonly offset: number | undefined;
   /** The task holds records from before the offset, or has processed some after it. */
   readonly hasWaitingRecords: boolean;
-  /** Undefined if 0.4.0 has open steps, because it does not say which. */
+  /** Undefined for a commit of 0.4.0 with open steps, which does not say which they are. */
   readonly open: readonly OpenStep[] | undefined;
   /** See `Subtopology.outputs`. */
   readonly outputs: readonly number[];
 }
 
-/** Tells a deleted ledger from none. 0.3.0 reads it as a store without a changelog, and ignores it. */
+/** Tells a deleted ledger from none. */
 const LEDGER_WORD = "streams.ledger:-:0";
-/** Matches every topic id, with an end that no changelog reaches. */
-const GUARD = "::Infinity";
-/** Brokers refuse to look up a changelog with so long a name. */
-const GUARD_WITHOUT_STORE = "drain-before-rollback".padEnd(LIMITS.topicNameCharacters, "_");
+/** Ends the word for `hasWaitingRecords`. Stored commits may have any name before it. */
+const WAITING_SUFFIX = "::Infinity";
 const ID_CHARACTERS = 8;
-/** Follows `HELD_SUFFIX` in a note. 0.3.0 then finds no changelog of that name, and ignores the store. */
-const DISGUISE = "_";
+/** Follows `HELD_SUFFIX` in a store's note. */
+const HELD_MARK = "_";
 
 function notedName(store: string): string {
-  return store.endsWith(HELD_SUFFIX) ? store + DISGUISE : store;
+  return store.endsWith(HELD_SUFFIX) ? store + HELD_MARK : store;
 }
 
 export function encodeStoreNotes(notes: readonly StoreNote[]): string {
@@ -56,10 +53,14 @@ export function decodeStoreNotes(metadata: string): StoreNote[] {
   const [mark, ...words] = metadata.split(" ");
   if (mark !== MARK) return [];
   return words
-    .filter((word) => !word.startsWith(":") && word !== LEDGER_WORD && !word.endsWith(GUARD))
+    .filter(
+      (word) => !word.startsWith(":") && word !== LEDGER_WORD && !word.endsWith(WAITING_SUFFIX),
+    )
     .map((word) => {
       const [name = "", topicId = "", end] = word.split(":");
-      const store = name.endsWith(HELD_SUFFIX + DISGUISE) ? name.slice(0, -DISGUISE.length) : name;
+      const store = name.endsWith(HELD_SUFFIX + HELD_MARK)
+        ? name.slice(0, -HELD_MARK.length)
+        : name;
       return { store, topicId, end: Number(end) };
     });
 }
@@ -80,18 +81,9 @@ export function withStoreNote(metadata: string, note: StoreNote): string {
   return metadata
     .split(" ")
     .map((each) =>
-      each.startsWith(`${notedName(note.store)}:`) && !each.endsWith(GUARD) ? word : each,
+      each.startsWith(`${notedName(note.store)}:`) && !each.endsWith(WAITING_SUFFIX) ? word : each,
     )
     .join(" ");
-}
-
-/**
- * Stops 0.3.0, which would repeat the processed records after the offset, or miss the held ones before it.
- * It takes the word for a truncated changelog when it gets the task.
- * Without a store, it fails on the changelog's name when it starts.
- */
-function withRollbackGuard(metadata: string, store = GUARD_WITHOUT_STORE): string {
-  return `${metadata} ${store.endsWith(HELD_SUFFIX) ? GUARD_WITHOUT_STORE : store}${GUARD}`;
 }
 
 /** Whether the commit comes from a version of the application without stores and without a `keyBy`. */
@@ -99,15 +91,14 @@ export function isStateless(metadata: string): boolean {
   return metadata.startsWith(`${MARK} :`);
 }
 
-/** `store` is any store of the task. 0.3.0 ignores the added words as stores without a name. */
-export function withInputNotes(storeNotes: string, notes: InputNotes, store?: string): string {
+export function withInputNotes(storeNotes: string, notes: InputNotes): string {
   const { hasWaitingRecords, offset, open = [], outputs, time } = notes;
   return [
-    hasWaitingRecords ? withRollbackGuard(storeNotes, store) : storeNotes,
+    hasWaitingRecords ? `${storeNotes} waiting${WAITING_SUFFIX}` : storeNotes,
     time,
     offset,
-    // This makes the later windows of 0.4.0 wait.
-    open.length > 0 ? "0" : "",
+    // Only commits of 0.4.0 need this word, to say that they have open steps.
+    "",
     encodeNumbers(open.flatMap(({ id, positionMs }) => [id, positionMs])),
     encodeNumbers(outputs),
   ].join(" :");
@@ -120,7 +111,7 @@ export function decodeInputNotes(metadata: string): InputNotes {
   return {
     time,
     offset: offset === undefined ? undefined : Number(offset),
-    hasWaitingRecords: stores.endsWith(GUARD),
+    hasWaitingRecords: stores.endsWith(WAITING_SUFFIX),
     open:
       isOpen && !open ? undefined : pairsOf(open).map(([id, positionMs]) => ({ id, positionMs })),
     outputs: decodeNumbers(outputs),

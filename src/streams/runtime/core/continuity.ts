@@ -35,7 +35,7 @@ export interface History {
   readonly ids: ReadonlyMap<string, string>;
   /** The inputs that had a commit of the application in some partition when the instance started. */
   readonly committedTopics?: ReadonlySet<string>;
-  /** For each former mirror, whether it failed over or was promoted. Undefined if that is unknown. */
+  /** For each former mirror, whether it failed over or was promoted. Undefined until a broker was asked. */
   readonly failovers?: ReadonlyMap<string, boolean> | undefined;
 }
 

@@ -27,7 +27,6 @@ import {
 import { assignSticky, type Claim } from "../../../core/group/assignors/sticky.ts";
 import type { TopicPartitions } from "../../../core/group/classic/consumer-protocol.ts";
 import { ASSIGNOR_NAME } from "../../../core/model/streams-marks.ts";
-import { HELD_SUFFIX } from "../../plan.ts";
 
 /** A subtopology as the group sees it. Both lists are sorted. */
 export interface Outline {
@@ -42,8 +41,8 @@ export interface Report {
   readonly outlines: readonly Outline[];
   /** The stores on the member's disk, named by `localName`. */
   readonly local: readonly string[];
-  /** The awaited tasks that it has restored, by `taskId`. Releases before 0.6.0 do not warm up. */
-  readonly warm?: readonly string[] | undefined;
+  /** The awaited tasks that it has restored, by `taskId`. */
+  readonly warm: readonly string[];
   /** It is closing, and keeps its tasks only until others have restored them. */
   readonly isLeaving?: boolean | undefined;
   /** Whether it was given its tasks as this version, and not before a restart. */
@@ -58,20 +57,20 @@ interface Peer {
   readonly version: number;
   readonly partitions: readonly TopicPartitions[];
   /** The tasks that are to move to it, by `taskId`. */
-  readonly awaited?: readonly string[] | undefined;
+  readonly awaited: readonly string[];
   readonly isLeaving?: boolean | undefined;
 }
 
 /** Starts the name of a store that an outline lists only to outrank the same outline of an older version. */
 export const TIME_STORE = "time of ";
 
-const NO_REPORT: Report = { url: "", outlines: [], local: [] };
+const NO_REPORT: Report = { url: "", outlines: [], local: [], warm: [] };
 const names = arrayOf(string);
 const parseReport = object<Report>({
   url: string,
   outlines: arrayOf(object<Outline>({ sources: names, stores: names })),
   local: names,
-  warm: optional(names),
+  warm: names,
   isLeaving: optional(boolean),
   isCurrent: optional(boolean),
 });
@@ -81,7 +80,7 @@ const parsePeers = arrayOf(
     url: string,
     version: int32,
     partitions: arrayOf(object<TopicPartitions>({ topic: string, partitions: arrayOf(int32) })),
-    awaited: optional(names),
+    awaited: names,
     isLeaving: optional(boolean),
   }),
 );
@@ -102,8 +101,6 @@ export class TaskAssignor implements SharingAssignor {
   readonly protocol = "cooperative";
   /** False while a restarted member has the assignment of its earlier topology. */
   isCurrent = true;
-  /** Whether a member runs this topology without watermarks, as 0.3.0 does. */
-  hasOldPeer = false;
   readonly #instanceId: string;
   readonly #report: () => Report;
   #peers: readonly Peer[] = [];
@@ -120,15 +117,15 @@ export class TaskAssignor implements SharingAssignor {
     return this.#peers.length === 1;
   }
 
-  /** The tasks that are to move here, by `taskId`. Undefined under a leader before 0.6.0. */
-  get awaited(): readonly string[] | undefined {
-    return this.#own?.awaited;
+  /** The tasks that are to move here, by `taskId`. */
+  get awaited(): readonly string[] {
+    return this.#own?.awaited ?? [];
   }
 
   /** Whether every awaited task is restored, and the group does not know yet. */
   get hasNews(): boolean {
-    const { awaited = [] } = this;
-    const { warm = [] } = this.#report();
+    const { awaited } = this;
+    const { warm } = this.#report();
     const isNew = awaited.some((id) => !this.#reportedWarm.includes(id));
     return isNew && awaited.every((id) => warm.includes(id));
   }
@@ -145,7 +142,7 @@ export class TaskAssignor implements SharingAssignor {
 
   userData(): Uint8Array {
     const report = { isCurrent: this.isCurrent, ...this.#report() };
-    this.#reportedWarm = report.warm ?? [];
+    this.#reportedWarm = report.warm;
     return utf8(JSON.stringify(report));
   }
 
@@ -155,7 +152,7 @@ export class TaskAssignor implements SharingAssignor {
     const outlines = newestOutlines(staying.map(({ memberId }) => reports.get(memberId) as Report));
     const warmers = new Map(
       staying.flatMap(
-        ({ memberId }) => reports.get(memberId)?.warm?.map((id) => [id, memberId]) ?? [],
+        ({ memberId }) => reports.get(memberId)?.warm.map((id) => [id, memberId]) ?? [],
       ),
     );
     // The sticky assignor sees each outline as one topic, with a partition for each task.
@@ -210,7 +207,7 @@ export class TaskAssignor implements SharingAssignor {
           }
           // A task that moves is withheld until its owner has revoked it and rejoined.
           this.#awaited.get(memberId)?.push(taskId(sources, task));
-          if (warm === undefined || warm.includes(taskId(sources, task))) continue;
+          if (warm.includes(taskId(sources, task))) continue;
           for (const topic of sources) {
             const keeper = keeperOf(members, reports, { name, topic, task });
             if (keeper !== undefined) builder.add(keeper, topic, task);
@@ -242,16 +239,6 @@ export class TaskAssignor implements SharingAssignor {
     const { outlines, url } = this.#report();
     const own = this.#own;
     this.isCurrent = own === undefined || own.version === versionOf(outlines);
-    const old = versionOf(
-      outlines.map(({ sources, stores }) => ({
-        sources,
-        stores: stores.filter(
-          (name) => !name.startsWith(TIME_STORE) && !name.endsWith(HELD_SUFFIX),
-        ),
-      })),
-    );
-    this.hasOldPeer =
-      old !== versionOf(outlines) && this.#peers.some(({ version }) => version === old);
     return own?.url === url && this.isCurrent && own.isLeaving !== true;
   }
 }

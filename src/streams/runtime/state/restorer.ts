@@ -113,7 +113,7 @@ export class Restorer {
     const isUsableAtAnyAge = at(Infinity) === undefined;
     if (isUsableAtAnyAge) return undefined;
     const ownMs = clients.wallMs();
-    return at(ownMs) ?? at(Math.max(ownMs, (await clients.admin.clusterTime({ signal })) ?? 0));
+    return at(ownMs) ?? at(Math.max(ownMs, await clients.admin.clusterTime({ signal })));
   }
 
   /** Whether the process was frozen or cut off for so long that tombstones may be gone. */

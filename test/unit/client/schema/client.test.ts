@@ -188,15 +188,15 @@ describe("deserializers", () => {
     expect(requests).toEqual(["a", "b"].map((each) => `GET /schemas/ids/7?subject=${each}-value`));
   });
 
-  it.each([0, 2, 63, 64, 9_000])("has a length before %i bytes only on request", async (size) => {
+  it.each([0, 2, 63, 64, 9_000])("reads %i bytes with or without a length", async (size) => {
     const schema = '"bytes"';
     const { url } = await fakeRegistry(() => [200, { id: 7, schema }]);
     const [registry, context] = [new SchemaRegistry({ url }), { topic: "t" }];
     const [value, options] = [Buffer.alloc(size, 1), { bytesLengthPrefix: true }];
     const raw = await avroSerializer(registry, { schema })(value, context);
-    const prefixed = await avroSerializer(registry, { schema, ...options })(value, context);
     expect(raw?.subarray(5)).toEqual(value);
-    expect(prefixed?.subarray(5)).toEqual(avsc.Type.forSchema("bytes").toBuffer(value));
+    const withLength = avsc.Type.forSchema("bytes").toBuffer(value);
+    const prefixed = Buffer.concat([raw!.subarray(0, 5), withLength]);
     expect(await schemaDeserializer(registry)(raw)).toEqual(value);
     for (const bytes of [raw, prefixed])
       expect(await schemaDeserializer(registry, options)(bytes)).toEqual(value);

@@ -188,13 +188,8 @@ export class ConsumerMember implements Membership {
     this.#heartbeatAtMs = nowMs;
   }
 
-  onStreamLost(error: OttlaError, nowMs: number): void {
-    // A broker of an older release ends the stream at a call that it does not know.
-    if (error.field === "call" && this.#heartbeatId !== 0) {
-      const message =
-        'groupProtocol "consumer" needs metadata.version 5, and the coordinator runs an older release: upgrade the brokers, then run `ottla cluster upgrade`';
-      this.#fail(new OttlaError("UNSUPPORTED_VERSION", message, { field: "groupProtocol" }), nowMs);
-    } else this.onRebalancing(nowMs);
+  onStreamLost(nowMs: number): void {
+    this.onRebalancing(nowMs);
   }
 
   onTopics(): void {

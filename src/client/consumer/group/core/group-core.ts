@@ -119,7 +119,7 @@ export class GroupCore {
 
   onStreamLost(brokerId: BrokerId, error: OttlaError, nowMs: number): void {
     this.#calls.onStreamLost(brokerId, error, nowMs);
-    this.member.onStreamLost(error, nowMs);
+    this.member.onStreamLost(nowMs);
   }
 
   onAnswers(brokerId: BrokerId, answers: readonly GroupResponse[], nowMs: number): void {

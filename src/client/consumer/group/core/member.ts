@@ -289,7 +289,7 @@ export class GroupMember {
    * Heartbeats at once. That opens a stream to the next coordinator, which can then announce
    * rebalances before the next regular heartbeat. It also shows that the member has not died.
    */
-  onStreamLost(_error: OttlaError, nowMs: number): void {
+  onStreamLost(nowMs: number): void {
     if (this.#beats) this.#heartbeatAtMs = nowMs;
     this.onRebalancing(nowMs);
   }

@@ -6,8 +6,6 @@ import type { IconName } from "./ui/icon.tsx";
 export interface Section {
   /** The first segment of the URL's path after `/console/`. */
   readonly path: string;
-  /** The path of an earlier release, which links may still have. */
-  readonly formerPath?: string;
   readonly label: string;
   readonly icon: IconName;
   readonly load: () => Promise<FunctionComponent>;
@@ -84,7 +82,6 @@ export const SECTIONS: readonly Section[] = [
   },
   {
     path: "client-setup",
-    formerPath: "connect",
     label: "Client setup",
     icon: "connect",
     load: async () => (await import("./pages/client-setup/client-setup.tsx")).ClientSetupPage,

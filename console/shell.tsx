@@ -23,7 +23,7 @@ const loaded = new Map<Section, FunctionComponent>();
 
 export function Shell(): VNode {
   const [first = "", second] = segments();
-  const section = SECTIONS.find(({ formerPath, path }) => first === path || first === formerPath);
+  const section = SECTIONS.find(({ path }) => first === path);
   const main = useRef<HTMLElement>(null);
   const started = useRef(false);
   // Keyboard and screen reader users continue at the new page, as after a document load.

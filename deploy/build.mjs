@@ -61,9 +61,6 @@ async function build() {
   // This replaces the compiler's entry points, so it comes after the command's bundle.
   await bundleLibrary();
   run("node console/build.mjs");
-  // Release 0.2.0 had `ottla/schema` in this file, and scripts may load it by its path.
-  fs.mkdirSync("dist/schema-client");
-  fs.writeFileSync("dist/schema-client/index.js", 'export * from "../client/schema/index.js";\n');
   // npm sets the mode only when it first links the command.
   fs.chmodSync(COMMAND, 0o755);
   fs.writeFileSync(STAMP, sources + fingerprint(["dist"]));

@@ -53,8 +53,7 @@ export const WHY = {
 
 export function clusterState(cluster: Cluster, evidence: Evidence): ClusterState {
   const { online, failed, sampled = [], disks = [] } = evidence;
-  // Behind a load balancer, a broker of an older release may have answered.
-  const { controllers = [] } = cluster;
+  const { controllers } = cluster;
   const diskOf = (id: number): DiskUse | undefined =>
     fullest(disks.filter(({ brokerId }) => brokerId === id).flatMap((disk) => diskUse(disk) ?? []));
   if (!online || failed) {

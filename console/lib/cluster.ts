@@ -65,7 +65,7 @@ export function ownListener(): ClientSecurity["grpc"] {
   return { tls: location.protocol === "https:", mechanisms };
 }
 
-/** A broker of an older release does not describe its listeners, so they are taken to be like the console's. */
+/** A broker of release 0.6.0 does not describe its listeners, so they are taken to be like the console's. */
 export function securityOf({ security }: Cluster): ClientSecurity {
   const listener = ownListener();
   return security ?? { kafka: listener, grpc: listener, caFile: null, passwordFile: null };

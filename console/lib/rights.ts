@@ -24,7 +24,7 @@ const REFRESH_MS = 10_000;
 /** The last answers, so that a page that opens again does not wait. */
 const answers = new Map<string, Rights>();
 
-/** If the question fails, as with a broker of an older release, the requests themselves decide. */
+/** If the question fails, the requests themselves decide. */
 export function useRights(resourceType: ResourceType, resourceName = "kafka-cluster"): UserRights {
   const target = `/rights?${new URLSearchParams({ resourceType, resourceName })}`;
   const { value, error } = useApi<Rights>(target, {}, REFRESH_MS);

@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { path, send } from "../lib/api.ts";
-import { cluster, ottla } from "../lib/cluster.ts";
+import { ottla } from "../lib/cluster.ts";
 import type { CancelResult, Schedule, SchedulePage, TopicPage } from "../lib/contract.ts";
 import { count, dateTime, duration, printable, size } from "../lib/format.ts";
 import { type Resource, useApi } from "../lib/resource.ts";
@@ -20,8 +20,6 @@ import { Badge, Notice, Unknown } from "../ui/status.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { Produce } from "./records/produce.tsx";
 
-/** The `metadata.version` that has scheduled records. */
-const NEEDED_VERSION = 10;
 const PAGE_SIZE = 50;
 const LISTED_TOPICS = 100;
 const SUMMARY = "A scheduled record waits in the cluster, and appears in its topic when it is due.";
@@ -113,22 +111,8 @@ const COLUMNS: readonly Column<Schedule>[] = [
 ];
 
 export function SchedulesPage(): VNode {
-  const version = cluster.value?.metadataVersion ?? NEEDED_VERSION;
   const [topic, dialog] = [param("topic"), param("dialog")];
   const [, itemTopic, revision, itemId] = ITEM.exec(param("item") ?? "") ?? [];
-  if (version < NEEDED_VERSION) {
-    return (
-      <Page title="Schedules" summary={SUMMARY}>
-        <Card>
-          <Empty icon="schedules" tone="neutral" title="Scheduled records are off">
-            They need metadata.version {NEEDED_VERSION}, and this cluster is at {version}. The
-            upgrade cannot be undone.
-          </Empty>
-        </Card>
-        <Command line={ottla("cluster upgrade")} />
-      </Page>
-    );
-  }
   const create = hrefWith({ dialog: "schedule" });
   return (
     <Page

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { idPath } from "../lib/api.ts";
-import { cluster, ottla } from "../lib/cluster.ts";
+import { ottla } from "../lib/cluster.ts";
 import type { AbortResult, Transaction, TransactionPage } from "../lib/contract.ts";
 import { count, dateTime, duration, NONE, number, shownId } from "../lib/format.ts";
 import { useApi } from "../lib/resource.ts";
@@ -19,9 +19,6 @@ import { Empty, Loaded } from "../ui/states.tsx";
 import { Badge, Notice, type Tone, Unknown } from "../ui/status.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { confirmPreview } from "./groups/confirm-preview.ts";
-
-/** The `metadata.version` that has transactions. */
-const NEEDED_VERSION = 2;
 
 const STATES: Readonly<Record<string, readonly [Tone, string]>> = {
   Ongoing: ["info", "Open"],
@@ -102,7 +99,6 @@ const COLUMNS: readonly Column<Transaction>[] = [
 ];
 
 export function TransactionsPage(): VNode {
-  const version = cluster.value?.metadataVersion ?? NEEDED_VERSION;
   const id = param("id");
   return (
     <Page
@@ -110,16 +106,9 @@ export function TransactionsPage(): VNode {
       summary="An open transaction holds back read_committed consumers of its partitions."
     >
       <Card>
-        {version < NEEDED_VERSION ? (
-          <Empty icon="transactions" tone="neutral" title="Transactions are off">
-            They need metadata.version {NEEDED_VERSION}, and this cluster is at {version}. The
-            upgrade cannot be undone.
-          </Empty>
-        ) : (
-          <List />
-        )}
+        <List />
       </Card>
-      <Command line={ottla(version < NEEDED_VERSION ? "cluster upgrade" : "transaction list")} />
+      <Command line={ottla("transaction list")} />
       {id !== undefined && <Detail key={id} id={id} />}
     </Page>
   );

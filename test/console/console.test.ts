@@ -713,7 +713,7 @@ describe("the other pages", () => {
     await open("client-setup");
     await link("Create it").click();
     await submit("Create topic");
-    await open("connect");
+    await open("client-setup");
     await shows(`"${cluster.bootstrapServers.join(",")}"`);
     await expectAccessible();
     await link("Python").click();

@@ -130,7 +130,7 @@ function figure(value: number | null, format: (value: number) => string): VNode 
   return value === null ? <Unknown why="No leader answered" /> : format(value);
 }
 
-/** Behind a load balancer, a broker of an older release may have answered. */
+/** Behind a load balancer, a broker of release 0.6.0 may have answered. */
 const unansweredOf = ({ unansweredReplicas = [] }: Partition) => unansweredReplicas;
 
 function Replicas({ partition }: { partition: Partition }): VNode {

@@ -26,7 +26,7 @@ function shown(
   }));
   const silent = brokers.filter(({ refusal, traffic }) => !refusal && !traffic);
   const problems = answering.length === 0 ? [] : silent.map(({ id }) => silenceProblem(id));
-  const cluster = { answeredBy: 1, brokers, problems } as unknown as Cluster;
+  const cluster = { answeredBy: 1, brokers, controllers: [], problems } as unknown as Cluster;
   const state = clusterState(cluster, { online: true, failed: false, ...evidence });
   return {
     stale: state.stale,

@@ -13,8 +13,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { InvalidArgumentError } from "commander";
 import {
   buildRelease,
+  LAST_RELEASE,
   loadBuild,
-  RELEASES,
   REPOSITORY,
   type Release,
 } from "../../test/release/builds.ts";
@@ -38,8 +38,6 @@ const ROUNDS_PER_SAMPLE = 3;
 /** A shorter run would take the warm-up for growth. */
 const ROUNDS_MIN = 48;
 const TIMEOUT_MS = 180_000;
-/** The load needs the features of this `metadata.version`. */
-const FORMAT_MIN = 11;
 
 interface Options {
   readonly rounds: number;
@@ -140,12 +138,11 @@ function parseRounds(text: string): number {
 }
 
 function parseBuild(text: string): Release | string {
-  const releases = RELEASES.filter(({ formatVersion }) => formatVersion >= FORMAT_MIN);
-  const release = releases.find(({ version }) => version === text);
-  if (release !== undefined) return release;
+  if (text === LAST_RELEASE.version) return LAST_RELEASE;
   if (existsSync(join(text, "dist", "testing"))) return resolve(text);
-  const versions = releases.map(({ version }) => version).join(", ");
-  throw new InvalidArgumentError(`It must be a built package's directory, or one of: ${versions}.`);
+  throw new InvalidArgumentError(
+    `It must be a built package's directory, or ${LAST_RELEASE.version}.`,
+  );
 }
 
 await main();

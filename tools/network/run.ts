@@ -6,7 +6,7 @@ import { constants, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { InvalidArgumentError, Option } from "commander";
-import { buildRelease, RELEASES, REPOSITORY, type Release } from "../../test/release/builds.ts";
+import { buildRelease, LAST_RELEASE, REPOSITORY, type Release } from "../../test/release/builds.ts";
 import { scriptCommand } from "../support/script-command.ts";
 import { requireMachine, spawnIsolated } from "./hosts/isolation.ts";
 import { SCENARIOS } from "./scenarios/all.ts";
@@ -15,8 +15,6 @@ import type { Scenario } from "./scenarios/scenario.ts";
 const PLAY = fileURLToPath(new URL("play.js", import.meta.url));
 /** Each wait in a scenario has a deadline. This one ends a scenario that hangs all the same. */
 const SCENARIO_MS = 900_000;
-/** The clients need the features of this `metadata.version`. */
-const FORMAT_MIN = 11;
 
 interface Options {
   readonly quick?: boolean;
@@ -135,12 +133,11 @@ function parseOnly(text: string, earlier: readonly Scenario[] = []): readonly Sc
 }
 
 function parseBuild(text: string): Release | string {
-  const releases = RELEASES.filter(({ formatVersion }) => formatVersion >= FORMAT_MIN);
-  const release = releases.find(({ version }) => version === text);
-  if (release !== undefined) return release;
+  if (text === LAST_RELEASE.version) return LAST_RELEASE;
   if (existsSync(join(text, "dist", "client"))) return resolve(text);
-  const versions = releases.map(({ version }) => version).join(", ");
-  throw new InvalidArgumentError(`It must be a built package's directory, or one of: ${versions}.`);
+  throw new InvalidArgumentError(
+    `It must be a built package's directory, or ${LAST_RELEASE.version}.`,
+  );
 }
 
 process.exitCode = await main().catch((thrown: unknown) => {

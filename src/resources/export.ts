@@ -274,10 +274,5 @@ function ruleOf(same: readonly MarkedAcl[]): object {
 }
 
 function grouped<Item>(items: readonly Item[], keyOf: (item: Item) => string): [string, Item[]][] {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return [...groups].sort(([left], [right]) => compareText(left, right));
+  return [...Map.groupBy(items, keyOf)].sort(([left], [right]) => compareText(left, right));
 }

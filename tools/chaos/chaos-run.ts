@@ -1,6 +1,8 @@
 /** One run: start a cluster and its clients, inject the seed's faults, read everything, check it. */
+
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Admin } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/base/prng.ts";
 import { HistoryWriter } from "../history/format.ts";
@@ -18,7 +20,7 @@ import { scheduleOf } from "./schedule.ts";
 import type { Site } from "./site.ts";
 import { Stage } from "./stage.ts";
 import { TIERED_LOAD, TIERED_TOPIC, TIERING_SETTINGS, untilTiered } from "./tiered-topic.ts";
-import { sleep, until } from "./waiting.ts";
+import { until } from "./waiting.ts";
 
 export interface RunOptions {
   readonly seed: number;

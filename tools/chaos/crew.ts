@@ -4,6 +4,7 @@
  * new name.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { clientEnvironment } from "../../src/client/environment.ts";
 import { Admin } from "../../src/client/index.ts";
 import type { Prng } from "../../src/core/base/prng.ts";
@@ -19,7 +20,7 @@ import type { ConsumerPlan, GroupPlan } from "../sim/clients/workload-plan.ts";
 import { ACCOUNTS, ACCOUNTS_TOPIC, Bank, TELLERS } from "./bank.ts";
 import { connectStream } from "./tcp-connect.ts";
 import { TIERED_TOPIC } from "./tiered-topic.ts";
-import { sleep, until } from "./waiting.ts";
+import { until } from "./waiting.ts";
 
 export interface CrewOptions {
   readonly bootstrapServers: readonly string[];

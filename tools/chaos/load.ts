@@ -4,6 +4,7 @@
  * between acknowledgements.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { clientEnvironment } from "../../src/client/environment.ts";
 import { Producer } from "../../src/client/index.ts";
 import type { SecurityOptions } from "../../src/client/security.ts";
@@ -13,7 +14,6 @@ import type { HistoryWriter } from "../history/format.ts";
 import type { ProducerClient } from "../sim/clients/client-kinds.ts";
 import { KafkaProducer } from "../sim/clients/kafka/kafka-producer.ts";
 import { connectStream } from "./tcp-connect.ts";
-import { sleep } from "./waiting.ts";
 
 export interface LoadOptions {
   /** The producers' names in the history begin with this. Default "p". */

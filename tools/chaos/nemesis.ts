@@ -3,6 +3,7 @@
  * measures its cost. A fault that could not be injected, or had nothing to disturb, is `unknown`. It
  * is retried once and then reported. A cluster that does not recover fails the run.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Prng } from "../../src/core/base/prng.ts";
 import type { HistoryWriter } from "../history/format.ts";
 import type { FaultKind, InjectedFault } from "./faults/fault-kind.ts";
@@ -10,7 +11,7 @@ import { flush } from "./faults/network-faults.ts";
 import { type Leadership, needlessMoves } from "./leaderships.ts";
 import { RECOVERY_MS, recover, unrecovered } from "./recovery.ts";
 import type { ClusterView, Stage } from "./stage.ts";
-import { sleep, until } from "./waiting.ts";
+import { until } from "./waiting.ts";
 
 export interface FaultResult {
   readonly fault: string;

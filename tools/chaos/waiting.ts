@@ -1,8 +1,6 @@
 /** Waiting for conditions, each with a deadline. */
 
-export function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
+import { setTimeout as sleep } from "node:timers/promises";
 
 export interface UntilOptions {
   readonly timeoutMs: number;

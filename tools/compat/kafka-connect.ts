@@ -1,6 +1,8 @@
 /** Runs examples/kafka-connect. The topic must hold each line of the file once, in order. */
+
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free-port.ts";
 import { runWithKills } from "./exactly-once.ts";
@@ -28,7 +30,7 @@ async function createConnector(url: string, name: string, body: string): Promise
     } catch (thrown) {
       answer = String(thrown);
     }
-    await new Promise((resolve) => setTimeout(resolve, 250));
+    await sleep(250);
     return false;
   }).catch((thrown: unknown) => {
     throw new Error(`${thrown}; its last answer: ${answer}`);

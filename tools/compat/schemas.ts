@@ -2,7 +2,7 @@
  * Registry clients read what the others wrote, in every format. Each program takes a job as JSON on
  * standard input, and prints a result for each of its tasks. A task with `data` is a read.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
@@ -202,21 +202,11 @@ async function runExample(context: SuiteContext, python: string): Promise<readon
     OTTLA_REGISTRY_URL: context.cluster.httpUrl,
   };
   await context.admin.createTopics([{ name: "payments", partitions: 1 }]);
-  // Node strips types only from 22.18 on.
-  const { transformSync } = await import("esbuild");
-  const { code } = transformSync(readFileSync(join(directory, "consumer.ts"), "utf8"), {
-    loader: "ts",
-  });
   const lines: string[] = [];
-  const consumer = new LongRun(
-    [process.execPath, "--input-type=module"],
-    (line) => lines.push(line),
-    {
-      environment,
-      directory,
-      input: code,
-    },
-  );
+  const consumer = new LongRun([process.execPath, "consumer.ts"], (line) => lines.push(line), {
+    environment,
+    directory,
+  });
   try {
     const produce = (version: string) =>
       run([python, "producer.py", version], { environment, directory });

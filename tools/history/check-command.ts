@@ -3,6 +3,7 @@
  * what is wrong with it.
  */
 import { readFile } from "node:fs/promises";
+import { buffer } from "node:stream/consumers";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { type CheckOptions, checkHistory, type Verdict } from "./check.ts";
 import type { HistoryLine } from "./format.ts";
@@ -65,9 +66,7 @@ export interface CommandIo {
 
 async function read(name: string, { stdin }: CommandIo): Promise<HistoryFile> {
   if (name !== "-") return new HistoryFile(name, await readFile(name));
-  const chunks: Buffer[] = [];
-  for await (const chunk of stdin) chunks.push(Buffer.from(chunk as Uint8Array));
-  return new HistoryFile("standard input", Buffer.concat(chunks));
+  return new HistoryFile("standard input", await buffer(stdin));
 }
 
 interface Judged {

@@ -40,7 +40,7 @@ export function nameOf({ className, method }: TestMethod): string {
 
 /** `pattern` is `Class.method`, in which `*` is any text. The class may have the end of its package. */
 export function matches(pattern: string, { className, method }: TestMethod): boolean {
-  const parts = pattern.split("*").map((part) => part.replace(/[.$]/g, "\\$&"));
+  const parts = pattern.split("*").map((part) => RegExp.escape(part));
   return new RegExp(`(^|\\.)${parts.join("[^.]*")}$`).test(`${className}.${method}`);
 }
 

@@ -1,6 +1,8 @@
 /** Continuous writes during a scenario, and the history checker's verdict on them. */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { clientEnvironment } from "../../src/client/environment.ts";
 import { Admin } from "../../src/client/index.ts";
 import type { SecurityOptions } from "../../src/client/security.ts";
@@ -9,7 +11,6 @@ import { HistoryFileSink } from "../chaos/history-file-sink.ts";
 import { judgeHistory } from "../chaos/judge.ts";
 import { Load } from "../chaos/load.ts";
 import { connectStream } from "../chaos/tcp-connect.ts";
-import { sleep } from "../chaos/waiting.ts";
 import { HistoryWriter } from "../history/format.ts";
 import { readAll } from "../sim/clients/final-read.ts";
 import { eventually, type Scene } from "./cluster.ts";

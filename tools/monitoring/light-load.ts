@@ -1,4 +1,5 @@
 /** Something of everything that brokers count: records, groups, transactions, compaction, refusals. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, Consumer, OttlaError, Producer, QueueConsumer } from "../../src/client/index.ts";
 
 export const TOPICS = ["orders", "states"] as const;
@@ -130,7 +131,7 @@ export class LightLoad {
           () => undefined,
         );
       }
-      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+      await sleep(PAUSE_MS);
     }
   }
 
@@ -139,7 +140,7 @@ export class LightLoad {
       try {
         await this.#transactional.transaction(async (transaction) => {
           await transaction.send({ topic: TOPICS[0], key: `payment-${turn}`, value: "paid" });
-          await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+          await sleep(PAUSE_MS);
           if (turn % ABORT_TURNS === 0) throw ON_PURPOSE;
         });
       } catch (thrown) {

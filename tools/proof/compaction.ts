@@ -7,6 +7,7 @@
  *     npm run proof:compaction [-- --records N]
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import { systemClock } from "../../src/adapters/system/system-clock.ts";
@@ -17,7 +18,6 @@ import { PendingOperations } from "../../src/server/storage/pending-operations.t
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { scriptCommand } from "../support/script-command.ts";
 import { Checks } from "./checks.ts";
-import { sleep } from "./load.ts";
 import { compareReplicas } from "./replicas.ts";
 
 const TOPIC = "latest";

@@ -3,14 +3,15 @@
  * once there is space again its replicas come back by themselves. Needs the right to mount a small
  * file system.
  */
+
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { Ledger } from "./ledger.ts";
-import { sleep } from "./load.ts";
 import { readWhole } from "./reader.ts";
 import { compareReplicas } from "./replicas.ts";
 

@@ -1,4 +1,5 @@
 /** A steady stream of the package index into a topic, and the acknowledgements that come back. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Producer } from "../../src/client/index.ts";
 import type { Ledger } from "./ledger.ts";
 import type { IndexLine } from "./package-index.ts";
@@ -95,8 +96,4 @@ export class Load {
     this.#lastAckMs[partition] = now;
     this.#acks[partition] = (this.#acks[partition] as number) + 1;
   }
-}
-
-export function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

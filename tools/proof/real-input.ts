@@ -6,7 +6,9 @@
  *
  *     npm run proof [-- --report FILE]
  */
+
 import { writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../support/eventually.ts";
@@ -14,7 +16,7 @@ import { scriptCommand } from "../support/script-command.ts";
 import { Checks } from "./checks.ts";
 import { fullDisk } from "./full-disk.ts";
 import { Ledger } from "./ledger.ts";
-import { Load, sleep } from "./load.ts";
+import { Load } from "./load.ts";
 import { packageIndex } from "./package-index.ts";
 import { readWhole } from "./reader.ts";
 import { compareReplicas } from "./replicas.ts";

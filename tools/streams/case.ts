@@ -194,10 +194,5 @@ export function scheduleOf({ closeAfterIdleMs, lag, partitions, records, steps }
 }
 
 export function groupBy<Item>(items: readonly Item[], idOf: (item: Item) => string): Item[][] {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const id = idOf(item);
-    if (groups.get(id)?.push(item) === undefined) groups.set(id, [item]);
-  }
-  return [...groups.values()];
+  return [...Map.groupBy(items, idOf).values()];
 }

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
 /**
  * Waits for a condition, not for a time; throws after `withinMs` (default 120,000), which a machine that
  * is busy with other things does not reach. A benchmark that times the wait passes a short `periodMs`.
@@ -11,6 +13,6 @@ export async function eventually(
   const deadline = performance.now() + withinMs;
   while (!(await condition())) {
     if (performance.now() > deadline) throw new Error(`not within ${withinMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, periodMs));
+    await sleep(periodMs);
   }
 }

@@ -1,6 +1,7 @@
 /** A slow broker must not be declared dead: half the CPU, and 200 ms of delay on every link. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { allLinks, ProxiedLinks } from "../proxy/proxied-links.ts";
-import { sleep, until } from "../waiting.ts";
+import { until } from "../waiting.ts";
 import { DRILL_LOAD, type Drill, type DrillContext, type Figure, onStage } from "./drill.ts";
 
 const DELAY_MS = 200;

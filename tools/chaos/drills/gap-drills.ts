@@ -1,7 +1,8 @@
 /** How long a partition takes no records when its leader dies, freezes, is cut off, or is restarted. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { flush, isolate } from "../faults/network-faults.ts";
 import { someLeader } from "../stage.ts";
-import { sleep, until } from "../waiting.ts";
+import { until } from "../waiting.ts";
 import {
   DRILL_LOAD,
   type Drill,

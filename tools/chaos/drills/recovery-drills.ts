@@ -1,7 +1,9 @@
 /** How long the cluster takes to recover after an outage of one broker, and of all brokers. */
+
 import { statfsSync, statSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { filesBelow } from "../shim-control.ts";
-import { sleep, until } from "../waiting.ts";
+import { until } from "../waiting.ts";
 import {
   DRILL_LOAD,
   type Drill,

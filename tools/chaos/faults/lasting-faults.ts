@@ -1,9 +1,11 @@
 /** Faults that the cluster must work through: too many clients, and a broker that stays slow. */
+
 import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, Producer } from "../../../src/client/index.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
 import { type FaultStage, someLeader } from "../stage.ts";
-import { sleep, until } from "../waiting.ts";
+import { until } from "../waiting.ts";
 import { type FaultKind, type InjectedFault, NO_OBSTACLE } from "./fault-kind.ts";
 import { slowSyncs } from "./storage-faults.ts";
 

@@ -2,6 +2,7 @@
  * Disks lose, corrupt and refuse data. The faults stay survivable: only one broker per run loses or
  * corrupts synced data. A power loss removes only unsynced data, on any broker.
  */
+
 import {
   closeSync,
   fstatSync,
@@ -14,6 +15,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join, relative } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { crc32c } from "../../../src/adapters/codecs/codec-packages.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
 import { parseFileName } from "../../../src/server/storage/journal/file-names.ts";
@@ -21,7 +23,6 @@ import { decodeFrames } from "../../../src/server/storage/journal/frames.ts";
 import { emptyDirectory, filesBelow, losePower } from "../shim-control.ts";
 import type { FaultStage } from "../stage.ts";
 import { someBroker, someVictim } from "../stage.ts";
-import { sleep } from "../waiting.ts";
 import { ALL_SLOW_MS, type FaultKind, type InjectedFault } from "./fault-kind.ts";
 
 const HOLD_MS = [2_000, 10_000] as const;

@@ -1,6 +1,6 @@
 /** Reads every topic from its beginning to its end, so that the history shows what was lost. */
 
-import { sleep } from "../../chaos/waiting.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { recordName } from "../../sim/clients/client-shared.ts";
 import {
   type Batch,

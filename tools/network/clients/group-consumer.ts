@@ -1,6 +1,6 @@
 /** A member of a consumer group, which reads the events and the transfers and commits what it has read. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { OffsetCommit, TopicPartition } from "../../../src/client/index.ts";
-import { sleep } from "../../chaos/waiting.ts";
 import { recordName } from "../../sim/clients/client-shared.ts";
 import {
   type Batch,

@@ -1,9 +1,10 @@
 /** Clients of the HTTP API: a writer on kept-alive connections, and a live tail. */
+
 import http, { type IncomingMessage, type RequestOptions } from "node:http";
 import https from "node:https";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { sleep } from "../../chaos/waiting.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { recordedSend } from "./recorded-send.ts";
 import { type Access, keyOf, PARTITIONS, type Shared, TOPICS } from "./workload.ts";
 

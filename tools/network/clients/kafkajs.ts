@@ -2,8 +2,8 @@
  * A producer and a group consumer of kafkajs. After a timeout, kafkajs keeps using the connection on
  * which the request timed out. Each client is therefore replaced when it gives up.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs, { type Kafka } from "kafkajs";
-import { sleep } from "../../chaos/waiting.ts";
 import { recordedSend } from "./recorded-send.ts";
 import { type Access, keyOf, PARTITIONS, type Shared, TOPICS } from "./workload.ts";
 

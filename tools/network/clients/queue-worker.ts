@@ -1,6 +1,6 @@
 /** A queue's worker. Some jobs take longer than a lock lasts, so the worker must renew their locks. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { QueueMessage } from "../../../src/client/index.ts";
-import { sleep } from "../../chaos/waiting.ts";
 import { recordName } from "../../sim/clients/client-shared.ts";
 import { keyOf, partitionsOf, type Shared, sdkOptions, TOPICS } from "./workload.ts";
 

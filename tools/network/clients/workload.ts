@@ -1,6 +1,6 @@
 /** What the clients of a scenario share, and how they report to it. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type * as Sdk from "../../../src/client/index.ts";
-import { sleep } from "../../chaos/waiting.ts";
 import type { HistoryWriter } from "../../history/format.ts";
 import { historyKey } from "../../sim/clients/client-shared.ts";
 import type { Progress } from "./progress.ts";

@@ -1,5 +1,5 @@
 /** Links that work, but are long or lossy. */
-import { sleep } from "../../chaos/waiting.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { TOPICS } from "../clients/workload.ts";
 import type { Stage } from "../stage/stage.ts";
 import { PATIENT_CONTROLLER, type Scenario } from "./scenario.ts";

@@ -1,6 +1,7 @@
 /** The active controller's host vanishes, hangs or moves. Its peers get no reset. */
+
 import { once } from "node:events";
-import { sleep } from "../../chaos/waiting.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { PORTS } from "../hosts/cluster.ts";
 import type { Stage } from "../stage/stage.ts";
 import type { Scenario } from "./scenario.ts";

@@ -1,5 +1,5 @@
 /** Links and firewalls that lose packets without a reset. */
-import { sleep } from "../../chaos/waiting.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Stage } from "../stage/stage.ts";
 import type { Scenario } from "./scenario.ts";
 

@@ -1,5 +1,5 @@
 /** Clients reach the brokers through a proxy, which reloads and closes idle connections. */
-import { sleep } from "../../chaos/waiting.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { TOPICS } from "../clients/workload.ts";
 import { HAPROXY } from "../proxies/haproxy.ts";
 import { NGINX } from "../proxies/nginx.ts";

@@ -1,5 +1,5 @@
 /** Links that bulk data fills. They never fail, so nothing may be taken for dead. */
-import { sleep } from "../../chaos/waiting.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { TOPICS } from "../clients/workload.ts";
 import type { Hosts, Link } from "../hosts/network.ts";
 import type { Stage } from "../stage/stage.ts";

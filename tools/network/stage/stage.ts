@@ -1,11 +1,13 @@
 /** What a scenario acts on, and the checks that it can make. */
+
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin } from "../../../src/client/index.ts";
 import type { Build } from "../../../test/release/builds.ts";
 import { HistoryFileSink } from "../../chaos/history-file-sink.ts";
 import { judgeHistory } from "../../chaos/judge.ts";
-import { sleep, until } from "../../chaos/waiting.ts";
+import { until } from "../../chaos/waiting.ts";
 import { HistoryWriter } from "../../history/format.ts";
 import type { Checks } from "../../proof/checks.ts";
 import { Clients } from "../clients/clients.ts";

@@ -1,4 +1,5 @@
 /** Numbers, sizes and times as the console shows them. */
+import { formatDuration, scaledSize } from "../../src/core/base/quantities.ts";
 
 /** Stands for a figure that could not be read. `Unknown` in ui/status.tsx adds the reason. */
 export const UNKNOWN = "unknown";
@@ -10,13 +11,6 @@ type Figure = number | null | undefined;
 
 const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
-const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-const TIME_UNITS = [
-  ["d", 86_400_000],
-  ["h", 3_600_000],
-  ["min", 60_000],
-  ["s", 1000],
-] as const;
 
 export const number = (value: Figure): string => (value == null ? UNKNOWN : WHOLE.format(value));
 
@@ -27,20 +21,14 @@ export const count = (value: number, noun: string): string =>
 
 export function size(bytes: Figure): string {
   if (bytes == null) return UNKNOWN;
-  const unit = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), SIZE_UNITS.length - 1);
-  const value = bytes / 1024 ** unit;
-  return `${Number(value.toFixed(unit === 0 || value >= 100 ? 0 : 1))} ${SIZE_UNITS[unit]}`;
+  const [value, unit] = scaledSize(bytes);
+  return `${Number(value.toFixed(unit === "B" || value >= 100 ? 0 : 1))} ${unit}`;
 }
 
 /** The two largest units, such as "3 min 20 s". */
 export function duration(ms: Figure): string {
   if (ms == null) return UNKNOWN;
-  const first = TIME_UNITS.findIndex(([, length]) => ms >= length);
-  const [major, minor] = [TIME_UNITS[first], TIME_UNITS[first + 1]];
-  if (major === undefined) return `${Math.max(0, Math.round(ms))} ms`;
-  const text = `${number(Math.floor(ms / major[1]))} ${major[0]}`;
-  const rest = minor === undefined ? 0 : Math.floor((ms % major[1]) / minor[1]);
-  return rest === 0 ? text : `${text} ${rest} ${minor?.[0]}`;
+  return ms < 1_000 ? `${Math.max(0, Math.round(ms))} ms` : formatDuration(ms);
 }
 
 /** In the browser's time zone. A timestamp that is not a date is shown as its number. */

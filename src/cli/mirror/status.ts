@@ -1,5 +1,6 @@
 /** Runs `ottla mirror status`. */
 
+import { formatDuration } from "../../core/base/quantities.ts";
 import { unconfirmedControllerClock } from "../../core/metadata/decide/decision.ts";
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { listUncopied, subjectOf } from "../../core/model/uncopied.ts";
@@ -7,7 +8,6 @@ import { examples } from "../../mirror/acls/core/plan.ts";
 import { isSelected } from "../../mirror/core/options.ts";
 import { stopAdvice } from "../../mirror/core/plan.ts";
 import { type Cell, formatTable, note, styledIf, writeJson, writeLine } from "../output.ts";
-import { formatDuration } from "../reassign/wording.ts";
 import { warn, withTarget } from "./connect.ts";
 import { type MirrorOptions, selectionOf } from "./options.ts";
 import { formatUncopied, selectedUncopied, topicOf } from "./uncopied.ts";

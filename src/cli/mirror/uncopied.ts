@@ -1,8 +1,9 @@
 /** How `status`, `verify` and `failover` name what is not being copied. */
+
+import { formatDuration } from "../../core/base/quantities.ts";
 import { subjectOf, type Uncopied } from "../../core/model/uncopied.ts";
 import { isSelected, type Selection } from "../../mirror/core/options.ts";
 import { printable } from "../output.ts";
-import { formatDuration } from "../reassign/wording.ts";
 
 /** Groups, ACLs and the like concern every selection. */
 export function selectedUncopied(all: readonly Uncopied[], selection: Selection): Uncopied[] {

@@ -1,4 +1,5 @@
 /** Plans and jobs as text. */
+
 import { countMoves, isElection } from "../../api/services/inspect/plan-wording.ts";
 import type {
   PartitionMove,
@@ -6,6 +7,7 @@ import type {
   ReassignmentJob,
   ReassignmentPlan,
 } from "../../client/index.ts";
+import { formatDuration } from "../../core/base/quantities.ts";
 import { leavingBrokers } from "../../core/model/leaving.ts";
 import { count, formatTable, printable } from "../output.ts";
 import { formatSize } from "../topic/topic-usage.ts";
@@ -95,10 +97,4 @@ export function isMoving({ state }: ReassignmentJob): boolean {
   return state === "running" || state === "cancelling";
 }
 
-export function formatDuration(ms: number): string {
-  const seconds = Math.ceil(ms / 1000);
-  const minutes = Math.floor(seconds / 60);
-  if (minutes === 0) return `${seconds} s`;
-  if (minutes < 60) return `${minutes} min ${seconds % 60} s`;
-  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
-}
+export { formatDuration };

@@ -1,7 +1,8 @@
 /** What the commands for topics say about the retention holds of queues. */
-import { span } from "../../api/services/inspect/group-wording.ts";
+
 import type { HoldUsage } from "../../api/services/inspect/topic-usage.ts";
 import type { Admin, RetentionHold } from "../../client/index.ts";
+import { formatDuration } from "../../core/base/quantities.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import { formatTable, note, printable } from "../output.ts";
 
@@ -24,7 +25,7 @@ export async function fetchHolds(
 export function formatHolds(topic: string, holds: readonly HoldUsage[]): string {
   const rows = holds.map(({ groupId, holdMs, isUnlimited, records }) => [
     groupId ?? "(coordinator unavailable)",
-    isUnlimited ? "until finished" : span(holdMs),
+    isUnlimited ? "until finished" : formatDuration(holdMs),
     records ?? "-",
   ]);
   return [

@@ -1,6 +1,7 @@
 /** What the commands for topics say about a mirrored topic. */
-import { span } from "../../api/services/inspect/group-wording.ts";
+
 import type { Admin, MirrorDescription } from "../../client/index.ts";
+import { formatDuration } from "../../core/base/quantities.ts";
 import { printable } from "../output.ts";
 import { ownRights } from "./topic-losses.ts";
 
@@ -22,9 +23,9 @@ export function formatMirror(mirror: MirrorDescription): string {
   const parts = [`Mirror: ${stale ? "stale" : state} (${access})`];
   if (sourceClusterId !== null) parts.push(`SourceCluster: ${sourceClusterId}`);
   if (state === "mirroring" || state === "stopped") {
-    const caughtUp = caughtUpAgeMs === null ? "not yet" : `${span(caughtUpAgeMs)} ago`;
+    const caughtUp = caughtUpAgeMs === null ? "not yet" : `${formatDuration(caughtUpAgeMs)} ago`;
     parts.push(`Lag: ${lag}`, `CaughtUp: ${caughtUp}`);
-    if (mirror.cutAgeMs !== undefined) parts.push(`Cut: ${span(mirror.cutAgeMs)} ago`);
+    if (mirror.cutAgeMs !== undefined) parts.push(`Cut: ${formatDuration(mirror.cutAgeMs)} ago`);
     const reason = stopReason ?? problem;
     if (reason !== null) parts.push(`Problem: ${reason}`);
   }

@@ -76,10 +76,31 @@ export function withUnit(key: string, value: string | number | boolean): string 
 
 const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"] as const;
 
-/** Rounded, and one word, such as `1.5MiB`. */
-export function formatSize(bytes: number): string {
+/** A size in the largest unit in which it rounds to at least 1. */
+export function scaledSize(bytes: number): readonly [value: number, unit: string] {
   let value = bytes;
   let unit = 0;
   for (; value >= 1_023.95 && unit < SIZE_UNITS.length - 1; unit++) value /= 1_024;
-  return `${unit === 0 ? value : value.toFixed(1)}${SIZE_UNITS[unit]}`;
+  return [value, SIZE_UNITS[unit] as string];
+}
+
+/** Rounded, and one word, such as `1.5MiB`. */
+export function formatSize(bytes: number): string {
+  const [value, unit] = scaledSize(bytes);
+  return `${unit === "B" ? value : value.toFixed(1)}${unit}`;
+}
+
+const DURATION_UNITS = ["d", "h", "min", "s"] as const;
+
+/** The largest unit and the next, rounded down to seconds, such as `3 min 20 s`. */
+export function formatDuration(ms: number): string {
+  let restMs = Math.max(0, ms);
+  const first = DURATION_UNITS.findIndex((unit) => restMs >= UNITS.ms[unit]);
+  if (first < 0) return "0 s";
+  const parts: string[] = [];
+  for (const unit of DURATION_UNITS.slice(first, first + 2)) {
+    if (restMs >= UNITS.ms[unit]) parts.push(`${Math.floor(restMs / UNITS.ms[unit])} ${unit}`);
+    restMs %= UNITS.ms[unit];
+  }
+  return parts.join(" ");
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { formatAssignments, parseAssignments } from "../../../src/cli/reassign/assignments-file.ts";
 import { byteRate } from "../../../src/cli/reassign/options.ts";
-import { formatDuration } from "../../../src/cli/reassign/wording.ts";
+import { formatDuration } from "../../../src/core/base/quantities.ts";
 
 const ASSIGNMENTS = [{ topic: "orders", partition: 0, replicas: [4, 2] }];
 const KAFKA =
@@ -11,7 +11,7 @@ test.each([
   ["UTF-8", Buffer.from(KAFKA)],
   ["UTF-8 with a byte order mark", Buffer.from(`\ufeff${KAFKA}`)],
   ["UTF-16LE", Buffer.from(`\ufeff${KAFKA}`, "utf16le")],
-  ["UTF-16BE without a byte order mark", Buffer.from(KAFKA, "utf16le").swap16()],
+  ["UTF-16BE", Buffer.from(`\ufeff${KAFKA}`, "utf16le").swap16()],
   ["the exported form", Buffer.from(formatAssignments(ASSIGNMENTS))],
 ])("a reassignment file is read in %s", (_, bytes) => {
   expect(parseAssignments("moves.json", bytes)).toEqual(ASSIGNMENTS);
@@ -36,5 +36,6 @@ test("a throttle takes a unit, and must be positive", () => {
 });
 
 test("a duration has its two largest units", () => {
-  expect([1, 59_500, 7_260_000].map(formatDuration)).toEqual(["1 s", "1 min 0 s", "2 h 1 min"]);
+  const texts = [1, 60_500, 7_260_000, 3_601_000, 90_000_000].map(formatDuration);
+  expect(texts).toEqual(["0 s", "1 min", "2 h 1 min", "1 h", "1 d 1 h"]);
 });

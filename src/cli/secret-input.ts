@@ -2,7 +2,9 @@
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
-import { onlyLine, savedText } from "../core/base/saved-text.ts";
+import { readUpTo } from "../adapters/system/read-up-to.ts";
+import { savedText } from "../adapters/system/saved-text.ts";
+import { onlyLine } from "../core/base/saved-text.ts";
 import { UsageError } from "./output.ts";
 
 const MAX_SECRET_BYTES = 64 * 1024;
@@ -14,20 +16,13 @@ export async function readSecretFile(path: string, what: string): Promise<string
 
 /** Messages omit the path, in case the secret itself was given in its place. */
 export async function readSecret(input: AsyncIterable<Buffer>, name: string): Promise<string> {
-  let bytes = Buffer.alloc(0);
-  try {
-    for await (const chunk of input) {
-      bytes = Buffer.concat([bytes, chunk]);
-      if (bytes.length > MAX_SECRET_BYTES) break;
-    }
-  } catch (thrown) {
-    const [reason] = (thrown as Error).message.split(",");
-    throw new UsageError(`${name} cannot be read: ${reason}`);
-  }
-  if (bytes.length > MAX_SECRET_BYTES) {
-    throw new UsageError(`${name} has more than ${MAX_SECRET_BYTES} bytes`);
-  }
-  const text = onlyLine(savedText(bytes));
+  const text = await readUpTo(input, MAX_SECRET_BYTES)
+    .then((bytes) => onlyLine(savedText(bytes, { name: "it" })))
+    .catch((thrown: Error) => {
+      // Node's message has the path after a comma.
+      const reason = "path" in thrown ? thrown.message.split(",")[0] : thrown.message;
+      throw new UsageError(`${name} cannot be read: ${reason}`);
+    });
   if (text === undefined) throw new UsageError(`${name} has several lines; expected one`);
   if (text === "") throw new UsageError(`${name} is empty`);
   return text;

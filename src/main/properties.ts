@@ -2,7 +2,7 @@
  * A broker's properties from a file in Java's `.properties` format, and from `--set`. Unlike Java,
  * this refuses a line with a key and no separator. No message repeats text that may be a secret.
  */
-import { isUtf8 } from "node:buffer";
+import { savedText } from "../adapters/system/saved-text.ts";
 import { mayHoldSecret } from "../core/config/secrets.ts";
 import { OttlaError } from "../core/model/errors.ts";
 
@@ -35,32 +35,9 @@ export interface RepeatedKey {
   readonly earlierLine: number;
 }
 
-/**
- * The text of a properties file. Kafka reads Latin-1 and most editors write UTF-8, so each line is
- * read as UTF-8 if it is valid and as Latin-1 otherwise. UTF-16 needs its byte order mark. Throws
- * CONFIG_UNREADABLE.
- */
+/** The text of a properties file. Unlike Kafka, this does not read Latin-1. Throws CONFIG_UNREADABLE. */
 export function decodeProperties(bytes: Buffer, source: string): string {
-  const text = decodeUtf16(bytes) ?? bytes.toString("latin1").replace(/[^\r\n]+/g, utf8IfValid);
-  if (!text.includes("\0")) return text;
-  throw new OttlaError(
-    "CONFIG_UNREADABLE",
-    `${source} contains NUL bytes: it is UTF-16 without a byte order mark, UTF-32, or not text; save it as UTF-8`,
-    { field: "--config" },
-  );
-}
-
-function decodeUtf16(bytes: Buffer): string | undefined {
-  if (bytes.length % 2 !== 0) return undefined;
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) return bytes.toString("utf16le");
-  if (bytes[0] === 0xfe && bytes[1] === 0xff)
-    return Buffer.from(bytes).swap16().toString("utf16le");
-  return undefined;
-}
-
-function utf8IfValid(latin1: string): string {
-  const bytes = Buffer.from(latin1, "latin1");
-  return isUtf8(bytes) ? bytes.toString("utf8") : latin1;
+  return savedText(bytes, { name: source, code: "CONFIG_UNREADABLE", field: "--config" });
 }
 
 /** Throws CONFIG_UNREADABLE naming `source` and the line. */
@@ -100,7 +77,7 @@ export function parseProperties(
 function* logicalLines(text: string): Generator<LogicalLine> {
   // Windows editors start a file with a byte order mark, which would become part of the first key.
   // Concatenated files have one on a later line.
-  const lines = text.replace(/^(?:\uFEFF|\xEF\xBB\xBF)/gm, "").split(/\r\n|\n|\r/);
+  const lines = text.replace(/^\uFEFF/gm, "").split(/\r\n|\n|\r/);
   for (let index = 0; index < lines.length; index++) {
     const number = index + 1;
     let line = (lines[index] as string).replace(/^[ \t\f]+/, "");

@@ -482,7 +482,7 @@ it("refuses standard input beyond the size limit", async () => {
   const { code, stderr } = await ottla(["apply", "-"], {
     input: "#".repeat(FILE_LIMITS.bytes + 1),
   });
-  expect(stderr).toContain("stdin: the files have more than 64 MiB");
+  expect(stderr).toContain("stdin has more than 67108864 bytes");
   expect(code).not.toBe(0);
 });
 

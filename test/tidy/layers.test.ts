@@ -70,7 +70,7 @@ const LAYERS = {
   "server/recovery": layer(NODE),
   "server/access": layer(`${DATA} ${server("coordinator operations queues schedules backup")}`),
   "server/broker": layer(`${NODE} ${server("controller queues schedules backup access")}`),
-  "adapters/system": layer(`${COMMON} ports`, "node:"),
+  "adapters/system": layer(`${COMMON} ports`, "node: @exodus/bytes"),
   "adapters/http2": layer(`${COMMON} adapters/system`, GRPC),
   "adapters/grpc": layer(`${COMMON} adapters/system adapters/http2`, GRPC),
   adapters: layer(
@@ -102,7 +102,10 @@ const LAYERS = {
     `${API} server/concurrency adapters/system adapters/http2 adapters/grpc gen client ${services("inspect gateway")}`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
-  resources: layer(`${COMMON} core/metadata schema client client/schema`, "node: yaml zod"),
+  resources: layer(
+    `${COMMON} core/metadata adapters/system schema client client/schema`,
+    "node: yaml zod",
+  ),
   connect: layer(
     `${COMMON} ports adapters/system adapters schema client client/schema streams resources`,
     "node: zod pg pg-connection-string hyparquet-writer",

@@ -1,6 +1,6 @@
 /** Reads and validates JSON requests. */
-import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
+import { savedText } from "../../adapters/system/saved-text.ts";
 import { type JsonShape, scanJson } from "../../core/base/json-scan.ts";
 import { partsOf } from "../../core/base/json-spans.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -16,7 +16,12 @@ export const SHORT_CHARACTERS = 16 * 1024;
 const ELEMENTS_PER_OBJECT = 4;
 /** The context of zod's own `validate`: a list or object stops at its first invalid element. */
 const FIRST_ERROR_ONLY = { abortEarly: true } as z.core.ParseContext<z.core.$ZodIssue>;
-const UTF16_MARKS: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-16be" };
+const BODY = {
+  name: "the body",
+  code: "INVALID_REQUEST",
+  field: "body",
+  otherwise: "send binary values as base64",
+} as const;
 
 /** Returns the body without a byte order mark. A form in a browser cannot send a JSON media type. */
 export async function bodyText(exchange: Exchange, mediaTypes: readonly string[]): Promise<string> {
@@ -58,21 +63,8 @@ export function* parseInSteps(text: string): Generator<undefined, unknown> {
   return Object.fromEntries(names.map((name, index) => [name, values[2 * index + 1]]));
 }
 
-/** Reads UTF-8, or UTF-16 with a byte order mark, which is what Windows PowerShell saves. */
 export function textOf(bytes: Buffer): string {
-  const encoding = UTF16_MARKS[bytes.toString("hex", 0, 2)];
-  try {
-    if (encoding !== undefined) return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new OttlaError("INVALID_REQUEST", "the body is not valid UTF-16", { field: "body" });
-  }
-  if (!isUtf8(bytes)) {
-    const message =
-      "the body is not valid UTF-8; save it as UTF-8, or send binary values as base64";
-    throw new OttlaError("INVALID_REQUEST", message, { field: "body" });
-  }
-  const text = bytes.toString();
-  return text.startsWith("\ufeff") ? text.slice(1) : text;
+  return savedText(bytes, BODY);
 }
 
 /** Throws INVALID_REQUEST unless the text is JSON. `place` names it in the error. */

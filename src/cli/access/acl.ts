@@ -207,9 +207,8 @@ async function suggest(files: readonly string[], { output }: OutputOptions): Pro
   const suggestions = new AclSuggestions();
   for (const file of files.length === 0 ? ["-"] : files) {
     try {
-      for await (const lines of textLinesOf(
-        file === "-" ? process.stdin : createReadStream(file),
-      )) {
+      const input = file === "-" ? process.stdin : createReadStream(file);
+      for await (const lines of textLinesOf(input, { name: "it", keepsInvalidUtf8: true })) {
         for (const line of lines) suggestions.add(Buffer.from(line).toString());
       }
     } catch (thrown) {

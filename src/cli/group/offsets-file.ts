@@ -1,9 +1,9 @@
 /** The CSV files of `reset-offsets --from-file` and `--export`. */
 import { createReadStream } from "node:fs";
-import { buffer } from "node:stream/consumers";
 import { parse } from "csv-parse/sync";
+import { readUpTo } from "../../adapters/system/read-up-to.ts";
+import { savedText } from "../../adapters/system/saved-text.ts";
 import type { TopicPartition } from "../../client/index.ts";
-import { savedText } from "../../core/base/saved-text.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { UsageError } from "../output.ts";
 
@@ -19,7 +19,8 @@ interface Row {
 }
 
 const COLUMNS = ["topic", "partition", "offset"] as const;
-const DELIMITERS = [",", ";", "\t", "|"] as const;
+/** No topic name or number has these, so the first one in a file is its delimiter. */
+const DELIMITER = /[,;\t|]/;
 
 /**
  * A topic name may begin with "-", which makes a spreadsheet evaluate it. A leading apostrophe
@@ -30,21 +31,12 @@ export function formatOffsetLine({ offset, partition, topic }: Omit<FileOffset, 
 }
 
 export async function readOffsetsFile(path: string): Promise<readonly FileOffset[]> {
-  const most = LIMITS.grpcMessageBytes;
-  let bytes: Buffer;
-  try {
-    bytes = await buffer(createReadStream(path, { end: most }));
-  } catch (thrown) {
-    throw new UsageError(`--from-file: ${path} cannot be read: ${(thrown as Error).message}`);
-  }
-  if (bytes.length > most) throw new UsageError(`--from-file: ${path} has more than ${most} bytes`);
-  return parseOffsetsFile(path, decode(path, bytes));
-}
-
-function decode(path: string, bytes: Buffer): string {
-  const text = savedText(bytes);
-  if (!text.includes("\0")) return text;
-  throw new UsageError(`--from-file: ${path} is not UTF-8 or UTF-16 text; save it as CSV`);
+  const text = await readUpTo(createReadStream(path), LIMITS.grpcMessageBytes)
+    .then((bytes) => savedText(bytes, { name: "it", otherwise: "as CSV if it is a workbook" }))
+    .catch((thrown: Error) => {
+      throw new UsageError(`--from-file: ${path} cannot be read: ${thrown.message}`);
+    });
+  return parseOffsetsFile(path, text);
 }
 
 /**
@@ -52,16 +44,15 @@ function decode(path: string, bytes: Buffer): string {
  * columns in any order and add others. Throws UsageError that names the file and the line.
  */
 export function parseOffsetsFile(name: string, content: string): readonly FileOffset[] {
-  // Excel's "sep=;" line is blanked, which keeps the line numbers.
-  const text = content.replace(/^\ufeff?(?:"?sep=."?(?=[\r\n]))?/, "").replace(/\r\n?/g, "\n");
+  const text = content.replace(/\r\n?/g, "\n");
   const lines = text.split("\n");
   const all = rowsOf(name, text);
   const wrong = ({ line }: Row, why: string): UsageError => {
     const shown = JSON.stringify(lines[line - 1]?.trim().slice(0, 100));
     return new UsageError(`${name}, line ${line}: ${shown} ${why}`);
   };
-  // Lines with a single cell above a header are titles.
-  const first = all.find(({ cells }) => cells.filter((cell) => cell !== "").length > 1);
+  // Titles are skipped only above a header.
+  const first = all.find((row) => !isTitle(row));
   const header = first !== undefined && isHeader(first) ? first : undefined;
   const names = header === undefined ? COLUMNS : namesOf(header);
   if (header !== undefined) {
@@ -86,7 +77,8 @@ export function parseOffsetsFile(name: string, content: string): readonly FileOf
     const fits =
       cells.length >= names.length && cells.every((cell, at) => !cell || at < names.length);
     if (!fits || topic === "" || !/^\d+$/.test(number) || !/^-?\d+$/.test(position)) {
-      throw wrong(row, `is not ${names.join(",").toUpperCase()}; numbers must be plain digits`);
+      const advice = isTitle(row) ? "remove this line" : "numbers must be plain digits";
+      throw wrong(row, `is not ${names.join(",").toUpperCase()}; ${advice}`);
     }
     const [partition, offset] = [Number(number), Number(position)];
     if (partition > 0x7fff_ffff) throw wrong(row, "has a partition above 2147483647");
@@ -112,19 +104,13 @@ function namesOf({ cells }: Row): readonly string[] {
     .map((cell) => cell.toLowerCase());
 }
 
+function isTitle({ cells }: Row): boolean {
+  return cells.filter((cell) => cell !== "").length <= 1;
+}
+
 function isHeader(row: Row): boolean {
   const names = namesOf(row);
   return COLUMNS.every((each) => names.includes(each));
-}
-
-/** The delimiter of the first line that has one at least twice. */
-function delimiterOf(text: string): string {
-  for (const line of text.split("\n", 100)) {
-    const bare = line.trim().replace(/"[^"]*"/g, "");
-    const found = DELIMITERS.find((each) => bare.split(each).length >= COLUMNS.length);
-    if (found !== undefined) return found;
-  }
-  return ",";
 }
 
 /** Omits empty rows. Stops soon after the limit, so that a huge file is refused quickly. */
@@ -132,7 +118,8 @@ function rowsOf(name: string, text: string): readonly Row[] {
   const rows: Row[] = [];
   try {
     parse(text, {
-      delimiter: delimiterOf(text),
+      // A list of delimiters would also split `orders;0;1,000`, and could read it as offset 1.
+      delimiter: DELIMITER.exec(text)?.[0] ?? ",",
       relax_column_count: true,
       relax_quotes: true,
       skip_empty_lines: true,

@@ -4,7 +4,7 @@ import { mkdir, readFile, realpath, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { rename } from "../../adapters/disk/busy-files.ts";
-import { savedText } from "../../core/base/saved-text.ts";
+import { savedText } from "../../adapters/system/saved-text.ts";
 import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { UsageError } from "../output.ts";
 
@@ -50,7 +50,7 @@ export function loginDirectoryOf(nameOrPath: string): string {
 export async function readProfiles(): Promise<Profiles> {
   const path = profilesPath();
   try {
-    return parseProfiles(savedText(await readFile(path)));
+    return parseProfiles(savedText(await readFile(path), { name: "it" }));
   } catch (thrown) {
     const { code, message } = thrown as NodeJS.ErrnoException;
     const isAbsent = code === "ENOENT" || code === "ENOTDIR";
@@ -103,7 +103,11 @@ export async function selectedProfile(
 /** A file with one profile, such as `ottla security init` writes. */
 export async function readProfileFile(path: string): Promise<Profile> {
   try {
-    return profileOf("profile", parseJson(savedText(await readFile(path))), dirname(path));
+    return profileOf(
+      "profile",
+      parseJson(savedText(await readFile(path), { name: "it" })),
+      dirname(path),
+    );
   } catch (thrown) {
     throw new UsageError(`the profile in ${path} cannot be read: ${(thrown as Error).message}`);
   }

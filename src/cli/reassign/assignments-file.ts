@@ -1,9 +1,9 @@
 /** The JSON file of `kafka-reassign-partitions --reassignment-json-file`. */
 import { createReadStream } from "node:fs";
-import { buffer } from "node:stream/consumers";
 import { z } from "zod";
+import { readUpTo } from "../../adapters/system/read-up-to.ts";
+import { savedText } from "../../adapters/system/saved-text.ts";
 import type { PartitionAssignment } from "../../client/index.ts";
-import { savedText } from "../../core/base/saved-text.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { UsageError } from "../output.ts";
 
@@ -35,26 +35,16 @@ const File = z.object(
 
 /** The path `-` is standard input. */
 export async function readAssignments(path: string): Promise<readonly PartitionAssignment[]> {
-  const most = LIMITS.grpcMessageBytes;
   const name = path === "-" ? "standard input" : path;
-  async function* limited(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    let size = 0;
-    for await (const chunk of input) {
-      size += chunk.length;
-      if (size > most) throw new Error(`it has more than ${most} bytes`);
-      yield chunk;
-    }
-  }
-  const bytes = await buffer(limited(path === "-" ? process.stdin : createReadStream(path))).catch(
-    (thrown: Error) => {
-      throw new UsageError(`--file: ${name} cannot be read: ${thrown.message}`);
-    },
-  );
+  const input = path === "-" ? process.stdin : createReadStream(path);
+  const bytes = await readUpTo(input, LIMITS.grpcMessageBytes).catch((thrown: Error) => {
+    throw new UsageError(`--file: ${name} cannot be read: ${thrown.message}`);
+  });
   return parseAssignments(name, bytes);
 }
 
 export function parseAssignments(name: string, bytes: Uint8Array): readonly PartitionAssignment[] {
-  const text = withoutTitle(name, savedText(bytes));
+  const text = withoutTitle(name, decode(name, bytes));
   let json: unknown;
   try {
     json = JSON.parse(text);
@@ -74,6 +64,14 @@ export function parseAssignments(name: string, bytes: Uint8Array): readonly Part
   throw new UsageError(
     `${name}: ${z.core.toDotPath(path) || "the content"} is ${value}; ${message}`,
   );
+}
+
+function decode(name: string, bytes: Uint8Array): string {
+  try {
+    return savedText(bytes, { name });
+  } catch (thrown) {
+    throw new UsageError(`--file: ${(thrown as Error).message}`);
+  }
 }
 
 /**

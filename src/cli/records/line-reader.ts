@@ -1,10 +1,9 @@
 /** Records of `ottla produce`: lines of bytes, with or without a key. */
 
-import { isUtf8 } from "node:buffer";
+import { type StreamSource, savedTextChunks } from "../../adapters/system/saved-text.ts";
 import { concatBytes } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
-import { asUtf8 } from "./text-encoding.ts";
 
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
@@ -50,14 +49,15 @@ export async function* linesOf(
 
 /**
  * Like `linesOf`, for text as editors save it: UTF-16 becomes UTF-8, and byte order marks and the CR
- * of CRLF are removed.
+ * of CRLF are removed. Throws if the input is not text.
  */
 export async function* textLinesOf(
   input: AsyncIterable<Uint8Array>,
+  source: StreamSource,
 ): AsyncGenerator<readonly Uint8Array[]> {
   let hasNewline = false;
   async function* watched(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of asUtf8(input)) {
+    for await (const chunk of savedTextChunks(input, source)) {
       hasNewline ||= chunk.includes(NEWLINE);
       yield chunk;
     }
@@ -75,13 +75,13 @@ function withoutMarks(line: Uint8Array): Uint8Array {
   return to - from === line.length ? line : line.subarray(from, to);
 }
 
-/** Some spreadsheets on macOS end lines with CR alone. In binary input, a CR is data. */
+/** Some spreadsheets on macOS end lines with CR alone. */
 function splitAtCarriageReturns(input: Uint8Array): readonly Uint8Array[] {
-  if (input.includes(0) || !isUtf8(input)) return [input];
+  // Latin-1 keeps every byte, so that the line's parser sees invalid UTF-8.
   return Buffer.from(input)
-    .toString()
+    .toString("latin1")
     .split("\r")
-    .map((line) => Buffer.from(line));
+    .map((line) => Buffer.from(line, "latin1"));
 }
 
 /** Parses `\t`, `\0` and `\xNN`. Any other backslash stands for itself. */

@@ -3,6 +3,7 @@ import { closeSync, constants, createReadStream, fstatSync, open, read } from "n
 import { access, stat } from "node:fs/promises";
 import { Socket } from "node:net";
 import { promisify } from "node:util";
+import { readUpTo } from "../../adapters/system/read-up-to.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { printable, UsageError } from "../output.ts";
@@ -13,6 +14,8 @@ export const STANDARD_INPUT = "-";
 /** Each read of a file is a round trip to the thread pool. */
 const FILE_CHUNK_BYTES = 256 * 1024;
 const STANDARD_INPUT_FD = 0;
+/** A chunk is decoded as a whole, so an error names its first line, and the fault may be in a later one. */
+const REST = "the text from there on";
 
 type Bytes = Uint8Array | string | null;
 
@@ -68,15 +71,25 @@ export function recordReader(options: InputOptions): RecordReader {
     refuse("--key", options.key);
     refuse("--null-value", options.nullValue);
     refuse("--raw", options.raw);
-    return { split: textLinesOf, parse: (line) => parseJson(line, options) };
+    return {
+      split: (bytes) => textLinesOf(bytes, { name: REST, keepsInvalidUtf8: true }),
+      parse: (line) => parseJson(line, options),
+    };
   }
   if (options.keepPartitions !== undefined) {
     throw new UsageError(
       `--${options.keepPartitions ? "" : "no-"}keep-partitions requires --input json`,
     );
   }
-  const split = input === "whole" ? wholeOf : options.raw === true ? linesOf : textLinesOf;
-  return { split, parse: lineParser(options) };
+  const parse = lineParser(options);
+  if (input === "whole") return { split: wholeOf, parse };
+  if (options.raw === true) return { split: linesOf, parse };
+  const source = {
+    name: REST,
+    otherwise: "use --raw to write its bytes unchanged",
+    allowsNul: separatorBytes(options.keySeparator ?? "").includes(0),
+  };
+  return { split: (bytes) => textLinesOf(bytes, source), parse };
 }
 
 function lineParser(options: InputOptions): RecordReader["parse"] {
@@ -132,16 +145,7 @@ function isBlank(line: Uint8Array): boolean {
 }
 
 async function* wholeOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly Uint8Array[]> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of input) {
-    bytes += chunk.length;
-    if (bytes > LIMITS.grpcMessageBytes) {
-      throw new OttlaError("LIMIT_EXCEEDED", `it is longer than ${LIMITS.grpcMessageBytes} bytes`);
-    }
-    chunks.push(Buffer.from(chunk));
-  }
-  yield [Buffer.concat(chunks)];
+  yield [await readUpTo(input, LIMITS.grpcMessageBytes)];
 }
 
 /** Throws UsageError for the first file that cannot be read. */

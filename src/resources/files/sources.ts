@@ -1,12 +1,14 @@
 /** Reads resource files, and the files that they name. */
 import { closeSync, fstatSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { onlyLine, savedText } from "../../core/base/saved-text.ts";
+import { readUpTo } from "../../adapters/system/read-up-to.ts";
+import { savedText } from "../../adapters/system/saved-text.ts";
+import { onlyLine } from "../../core/base/saved-text.ts";
 import { compareText } from "../../core/base/text.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { SECURITY_LIMITS } from "../../core/security/limits.ts";
 import { Mistakes, refuseIfAny } from "../core/mistakes.ts";
-import { Budget } from "./budget.ts";
+import { Budget, FILE_LIMITS } from "./budget.ts";
 
 export interface Source {
   /** As messages name it. */
@@ -54,12 +56,9 @@ function filesAt(path: string): string[] {
 }
 
 async function readInput(budget: Budget): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of process.stdin as AsyncIterable<Uint8Array>) {
-    budget.spend("bytes", chunk.length, () => "stdin");
-    chunks.push(chunk);
-  }
-  return decode(Buffer.concat(chunks), "stdin");
+  const bytes = await readUpTo(process.stdin, FILE_LIMITS.bytes, "stdin");
+  budget.spend("bytes", bytes.length, () => "stdin");
+  return decode(bytes, "stdin");
 }
 
 /** A pipe tells no size, so it is charged while it is read. */
@@ -84,14 +83,8 @@ export function readText(path: string, budget: Budget, name: string = path): str
   return decode(Buffer.concat(chunks), name);
 }
 
-/** A name in another encoding would silently become a different name. */
 function decode(bytes: Buffer, name: string): string {
-  const text = savedText(bytes).replace(/\r+\n|\r/g, "\n");
-  const at = bytes.includes("\ufffd") ? -1 : text.indexOf("\ufffd");
-  if (at < 0) return text;
-  throw invalid(
-    `${name}:${text.slice(0, at).split("\n").length}: this is not UTF-8; save the file as UTF-8`,
-  );
+  return savedText(bytes, { name }).replace(/\r+\n|\r/g, "\n");
 }
 
 /** Messages omit the path, in case the password itself was written in its place. */

@@ -21,12 +21,11 @@ const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
 it.each<[string, string | Buffer]>([
   ["a header, a BOM and CRLF", "\ufeffTopic,Partition,Offset\r\norders,1,10\r\n"],
   ["quotes and blanks", ' "orders" , "1","10"\n'],
-  ["semicolons and Excel's hint", "sep=;\r\norders;1;10\r\n;;\r\n"],
+  ["semicolons", "orders;1;10\r\n;;\r\n"],
   ["tabs", "orders\t1\t10\n"],
   ["other columns in another order", 'Plan\n\noffset;note;topic;partition\n10;"a;\nb,c";orders;1'],
   ["UTF-16LE", utf16("\ufefforders,1,10\r\n")],
   ["UTF-16BE", utf16("\ufefforders,1,10\r\n").swap16()],
-  ["UTF-16 without a BOM", utf16("orders,1,10\r\n")],
 ])("reads a file with %s", async (_, content) => {
   expect(await read(content)).toMatchObject([{ topic: "orders", partition: 1, offset: 10 }]);
 });
@@ -38,7 +37,14 @@ it.each<[string, string, string | Buffer]>([
   ["a group column", "group column", "group,topic,partition,offset\ng,orders,0,1"],
   ["a repeated column", "two columns named offset", "topic,partition,offset,offset\na,0,1,2"],
   ["an open quote", "not valid CSV", '"orders,0,1'],
-  ["a workbook", "not UTF-8 or UTF-16", Buffer.from("PK\u0003\u0004\0\0")],
+  [
+    "a thousands separator before an empty cell",
+    "plain digits",
+    "topic;partition;offset;\na;0;1,000;",
+  ],
+  ["a line above the rows", "remove this line", "sep=;\r\norders;1;10\r\n"],
+  ["UTF-16 without a BOM", "f.csv cannot be read: it has NUL characters", utf16("orders,1,10\r\n")],
+  ["a workbook", "as CSV if it is a workbook", Buffer.from("PK\u0003\u0004\0\0")],
   ["a huge file", "has more than", Buffer.alloc(LIMITS.grpcMessageBytes + 1, "a")],
 ])("refuses %s", async (_, message, content) => {
   await expect(read(content)).rejects.toThrow(message);

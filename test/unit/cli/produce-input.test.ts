@@ -43,8 +43,9 @@ describe("lines", () => {
 
   it.each([
     [Buffer.from("a\n", "utf16le"), /UTF-16 without a byte order mark.*--raw/],
-    [Buffer.of(0xff, 0xfe, 0x61, 0, 0x62), /invalid UTF-16/],
-    [Buffer.of(0xff, 0xfe, 0, 0), /UTF-32/],
+    [Buffer.of(0xff, 0xfe, 0x61, 0, 0x62), /not valid UTF-16LE/],
+    [Buffer.of(0xff, 0xfe, 0, 0), /NUL characters/],
+    [Buffer.from("zoë\n", "latin1"), /not valid UTF-8; save it as UTF-8, or use --raw/],
   ])("names an encoding that it cannot read (%#)", async (input, message) => {
     async function* whole(): AsyncGenerator<Uint8Array> {
       yield input;
@@ -57,7 +58,10 @@ describe("lines", () => {
 
   it("keeps a CR inside a line", async () => {
     expect(await read("a\rb\n")).toEqual([[null, "a\rb"]]);
-    expect(await read("a\r\0")).toEqual([[null, "a\r\0"]]);
+  });
+
+  it("takes NUL as a key separator", async () => {
+    expect(await read("a\0b\n", { keySeparator: "\\0" })).toEqual([["a", "b"]]);
   });
 
   it("keeps every byte with --raw and --input whole", async () => {

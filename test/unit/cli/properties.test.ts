@@ -110,19 +110,19 @@ describe("decodeProperties", () => {
   it.each<[string, Buffer]>([
     ["UTF-8", Buffer.from(text)],
     ["UTF-8 with a BOM", Buffer.from(`\ufeff${text}`)],
-    ["Latin-1", Buffer.from(text, "latin1")],
-    [
-      "UTF-8 below a Latin-1 comment",
-      Buffer.concat([Buffer.from("# ä\n", "latin1"), Buffer.from(text)]),
-    ],
     ["UTF-16LE", Buffer.from(`\ufeff${text}`, "utf16le")],
     ["UTF-16BE", Buffer.from(`\ufeff${text}`, "utf16le").swap16()],
   ])("reads %s", (_, bytes) => {
     expect(parse(decodeProperties(bytes, "test"))).toEqual({ "log.dirs": "däta" });
   });
 
+  it("names a file in Latin-1", () => {
+    const decode = () => decodeProperties(Buffer.from(text, "latin1"), "a.properties");
+    expect(decode).toThrow("a.properties is not valid UTF-8; save it as UTF-8");
+  });
+
   it("names UTF-16 without a byte order mark", () => {
-    expect(() => decodeProperties(Buffer.from(text, "utf16le"), "test")).toThrow("UTF-16");
+    expect(() => decodeProperties(Buffer.from("a=b", "utf16le"), "test")).toThrow("UTF-16");
   });
 });
 

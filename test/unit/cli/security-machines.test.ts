@@ -83,7 +83,7 @@ describe("an added broker", () => {
     const folded =
       "# mine\nsuper.users : User:zo\\u00eb; \\\n  Group:ops \nsasl.enabled.mechanisms PLAIN, \\\n\tSCRAM-SHA-512";
     const base = (id: number): string => read(fileOf(id)).replace(/^http\.apis=.*\n/m, "");
-    writeFileSync(at(fileOf(1)), base(1) + plain, "latin1");
+    writeFileSync(at(fileOf(1)), base(1) + plain);
     writeFileSync(at(fileOf(2)), `\uFEFF${base(2)}${folded}`.replaceAll("\n", "\r\n"));
     writeFileSync(at(fileOf(3)), `\uFEFF${base(3)}${plain}`, "utf16le");
     const settings = await add("d");

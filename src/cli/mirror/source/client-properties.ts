@@ -1,7 +1,7 @@
 /** A Kafka client's properties file, in Java's form or librdkafka's. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { savedText } from "../../../core/base/saved-text.ts";
+import { savedText } from "../../../adapters/system/saved-text.ts";
 import { count } from "../../../core/base/text.ts";
 import { splitList } from "../../../core/config/definitions.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
@@ -79,7 +79,7 @@ export class ClientProperties {
     if (!isDeclared && provider !== "env" && provider !== "file") return undefined;
     const className = this.#values.get(classKey)?.trim();
     const kind = className ? PROVIDER_CLASS.exec(className)?.[1]?.toLowerCase() : provider;
-    if (kind === "directory") return savedText(readBytes(key, join(path ?? "", name))).trim();
+    if (kind === "directory") return readText(key, join(path ?? "", name)).trim();
     if (kind !== "env" && kind !== "file") {
       throw invalid(
         classKey,
@@ -127,7 +127,11 @@ function parse(text: string, path: string): ReadonlyMap<string, string> {
   });
 }
 
-export function readBytes(key: string, path: string): Buffer {
+export function readText(key: string, path: string): string {
+  return savedText(readBytes(key, path), { name: path, code: "INVALID_CONFIG", field: key });
+}
+
+function readBytes(key: string, path: string): Buffer {
   try {
     return readFileSync(path);
   } catch (thrown) {

@@ -6,11 +6,10 @@ import { fileURLToPath } from "node:url";
 import { routeTo } from "../../../adapters/object-store/s3/route.ts";
 import { dialingAgent } from "../../../adapters/system/dialing-agent.ts";
 import { text, utf8 } from "../../../core/base/bytes.ts";
-import { savedText } from "../../../core/base/saved-text.ts";
 import { splitList } from "../../../core/config/definitions.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { SaslLogin } from "../../../mirror/source/session.ts";
-import { ClientProperties, invalid, readBytes } from "./client-properties.ts";
+import { ClientProperties, invalid, readText } from "./client-properties.ts";
 import { tlsOf } from "./tls.ts";
 
 const OWN = "sasl.oauthbearer";
@@ -60,7 +59,7 @@ export async function oauthLogin(
   const obtain =
     url.protocol === "file:"
       ? async () => ({
-          value: savedText(readBytes(ENDPOINT, fileURLToPath(url))).trim(),
+          value: readText(ENDPOINT, fileURLToPath(url)).trim(),
           reuseMs: 0,
         })
       : await clientCredentials(client, jaas, url, timeoutMs);

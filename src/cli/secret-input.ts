@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { readUpTo } from "../adapters/system/read-up-to.ts";
 import { savedText } from "../adapters/system/saved-text.ts";
-import { onlyLine } from "../core/base/saved-text.ts";
+import { onlyLine } from "../core/base/only-line.ts";
 import { UsageError } from "./output.ts";
 
 const MAX_SECRET_BYTES = 64 * 1024;

@@ -1,6 +1,6 @@
 /** The JAAS file that `KAFKA_OPTS` names, in which Kafka's examples define their PLAIN users. */
 import { readFile } from "node:fs/promises";
-import { savedText } from "../core/base/saved-text.ts";
+import { savedText } from "../adapters/system/saved-text.ts";
 import type { JaasFile } from "../core/config/security/jaas.ts";
 import { OttlaError } from "../core/model/errors.ts";
 
@@ -23,5 +23,7 @@ export async function readJaasFile(javaOptions = ""): Promise<JaasFile | undefin
     const message = `${field}: the JAAS file ${path} cannot be read (${code}); provide it, or remove -D${JAAS_FILE_PROPERTY}`;
     throw new OttlaError("INVALID_CONFIG", message, { field });
   });
-  return { field, path, systemProperties, text: savedText(bytes) };
+  const name = `${field}: the JAAS file ${path}`;
+  const text = savedText(bytes, { name, code: "INVALID_CONFIG", field });
+  return { field, path, systemProperties, text };
 }

@@ -1,7 +1,8 @@
 /** Builds a broker's `Authenticator` from its configuration. */
 import { readFile } from "node:fs/promises";
 import { NODE_HASHES } from "../adapters/login/node-hashes.ts";
-import { onlyLine, savedText } from "../core/base/saved-text.ts";
+import { savedText } from "../adapters/system/saved-text.ts";
+import { onlyLine } from "../core/base/only-line.ts";
 import type { BrokerConfig, Listener } from "../core/config/broker-config.ts";
 import {
   adminPasswordFileOf,
@@ -98,9 +99,8 @@ async function readAdminPassword(path: string | undefined): Promise<string | und
   const bytes = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
     throw refusal(`cannot be read (${code})`);
   });
-  const password = onlyLine(savedText(bytes));
-  if (!password || password.includes("\0")) {
-    throw refusal("must hold one line with the password");
-  }
+  const name = `${field}: ${path}`;
+  const password = onlyLine(savedText(bytes, { name, code: "INVALID_CONFIG", field }));
+  if (!password) throw refusal("must hold one line with the password");
   return password;
 }

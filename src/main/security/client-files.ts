@@ -1,6 +1,6 @@
 /** Keeps the brokers' addresses in the client files current. The operator's other edits stay. */
 import { existsSync } from "node:fs";
-import { savedText } from "../../core/base/saved-text.ts";
+import { savedText } from "../../adapters/system/saved-text.ts";
 import { splitList } from "../../core/config/definitions.ts";
 import { readBytes, type Texts } from "./files.ts";
 import { securityFiles } from "./layout.ts";
@@ -47,7 +47,7 @@ function updatedList(
 function updatedProfile(bytes: Buffer, update: Update): Buffer | undefined {
   let profile: Record<string, unknown>;
   try {
-    profile = { ...JSON.parse(savedText(bytes)) };
+    profile = { ...JSON.parse(savedText(bytes, { name: "the profile" })) };
   } catch {
     return undefined;
   }

@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync, readdirSync, readSync, statSync } from 
 import { dirname, join, resolve } from "node:path";
 import { readUpTo } from "../../adapters/system/read-up-to.ts";
 import { savedText } from "../../adapters/system/saved-text.ts";
-import { onlyLine } from "../../core/base/saved-text.ts";
+import { onlyLine } from "../../core/base/only-line.ts";
 import { compareText } from "../../core/base/text.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { SECURITY_LIMITS } from "../../core/security/limits.ts";

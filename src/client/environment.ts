@@ -6,8 +6,6 @@ import { systemTimers } from "../adapters/system/system-timers.ts";
 import type { Clock, Timers } from "../ports/clock.ts";
 import type { Codecs } from "../ports/codecs.ts";
 import type { Diagnostics } from "../ports/diagnostics.ts";
-import type { Files } from "../ports/files.ts";
-import type { KeyValueStores } from "../ports/key-value-store.ts";
 import type { Random } from "../ports/random.ts";
 import { GrpcTransport } from "./cluster/grpc-transport.ts";
 import type { Transport } from "./cluster/transport.ts";
@@ -22,8 +20,11 @@ export interface ClientEnvironment {
   readonly transport: Transport;
   /** Where events and warnings go. Unset means Node's diagnostics channels. */
   readonly diagnostics?: Diagnostics | undefined;
-  /** The disk of a simulated process, for the state of `ottla/streams`. Unset means the real disk. */
-  readonly disk?: { readonly files: Files; readonly stores: KeyValueStores } | undefined;
+  /**
+   * The disk of a simulated process, for the state of `ottla/streams`. A program only passes it on: its
+   * contents are private, and change between releases. Unset means the real disk.
+   */
+  readonly disk?: object | undefined;
   /** Only for the consumers that run inside a broker. */
   readonly slicer?: BatchSlicer | undefined;
   /** Only for the producers that run inside a broker, whose batches mix unrelated requests. */

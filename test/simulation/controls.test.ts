@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { compareText } from "../../src/core/base/text.ts";
+import type { KeyValueStores } from "../../src/ports/key-value-store.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
 
 const topic = "orders";
@@ -87,7 +88,8 @@ describe("a process", () => {
       const key = Uint8Array.of(1);
       const found: boolean[] = [];
       const app = sim.process("app", async ({ clientOptions }) => {
-        const store = await clientOptions.environment.disk!.stores.open("/state");
+        const { stores } = clientOptions.environment.disk as { stores: KeyValueStores };
+        const store = await stores.open("/state");
         const value = await store.get(key);
         await store.write([{ type: "put", key, value: key }], { sync: true });
         found.push(value !== undefined);

@@ -11,7 +11,6 @@ export interface LedPartition extends LayoutPartition {
 /** A cluster as the planner sees it. */
 export interface Layout extends ReplicaLayout {
   readonly partitions: readonly LedPartition[];
-  readonly voters?: readonly BrokerId[];
   /** The brokers with replicas of topics that the caller may not describe. Default: none. */
   readonly hidingIds?: readonly BrokerId[];
 }

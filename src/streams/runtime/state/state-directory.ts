@@ -40,7 +40,8 @@ export class StateDirectory {
   #lock: FileLock | undefined;
 
   constructor(clients: Clients, stateDir: string, name: string) {
-    const { disk } = clients.environment;
+    // Only a simulation sets it. Its public type hides the storage ports.
+    const disk = clients.environment.disk as Disk | undefined;
     this.#clients = clients;
     this.#path = disk === undefined ? resolve(stateDir, name) : posix.resolve("/", stateDir, name);
     this.#disk = disk ?? {

@@ -25,7 +25,6 @@ export function layoutOf(image: MetadataImage): Layout {
     brokers: partitionHosts(image).map((broker) => {
       return { ...placeOf(broker), live: !broker.fenced, roomBytes: Number.POSITIVE_INFINITY };
     }),
-    voters: [],
     partitions: [...image.topics.values()].flatMap(({ name, partitions }) =>
       partitions.map((state, partition) => ({
         topic: name,

@@ -1,5 +1,6 @@
 /** The known ways in which stream processors restore wrong state, or never finish restoring. */
 import assert from "node:assert/strict";
+import type { Files } from "../../../../src/ports/files.ts";
 import { codecs, globalTable, resetApplication, Topology } from "../../../../src/streams/index.ts";
 import { RETRY_MS } from "../../../../src/streams/runtime/clients.ts";
 import type { Scenario } from "../scenario.ts";
@@ -411,7 +412,7 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       await stage.until(() => one.app.status().state, "running");
       const two = stage.start("two");
       await stage.until(() => two.app.status().ready, true);
-      const { files } = options.environment!.disk!;
+      const { files } = options.environment!.disk as { files: Files };
       await stage.until(async () => (await files.list("/state/app/stores")).length, 1, 20_000);
     },
   ),

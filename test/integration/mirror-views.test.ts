@@ -71,7 +71,7 @@ it("counts stopped and stale mirrors as problems, and stays ready", async () => 
     { kind: "mirror-stale", topics: ["behind"] },
     {
       kind: "mirror-incomplete",
-      sentence: expect.stringMatching(/source: topic refused \(for 6\d min\)\./),
+      sentence: expect.stringMatching(/source: topic refused \(for 1 h( \d min)?\)\./),
     },
   ]);
   expect((await read("/health/caught-up")).status).toBe(200);

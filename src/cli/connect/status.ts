@@ -1,13 +1,12 @@
 /** `ottla connect status` */
 import { type ConnectorStatus, describeSnapshot } from "../../connect/status/core/status.ts";
 import { connectorNames, readStatuses } from "../../connect/status/read.ts";
-import { formatSize } from "../../core/base/quantities.ts";
+import { formatDuration, formatSize } from "../../core/base/quantities.ts";
 import { connectorTopic } from "../../core/model/connectors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { withOperator } from "../../streams/runtime/admin/operations.ts";
 import type { ClusterOptions, OutputOptions } from "../common.ts";
 import { type Cell, formatTable, printable, styledIf, writeJson, writeLine } from "../output.ts";
-import { formatDuration } from "../reassign/wording.ts";
 
 const HEAD = ["CONNECTOR", "TYPE", "STATE", "COPIES", "LAG", "SLOT", "RECORDS", "REFUSED", "AGE"];
 

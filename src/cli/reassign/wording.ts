@@ -96,5 +96,3 @@ export function formatJob(job: ReassignmentJob): string {
 export function isMoving({ state }: ReassignmentJob): boolean {
   return state === "running" || state === "cancelling";
 }
-
-export { formatDuration };

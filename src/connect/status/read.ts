@@ -29,7 +29,7 @@ export async function readStatuses(
     names.map((name) => connectorTopic(name, "status")),
   );
   // Brokers stamp the reports, so no clock of a connector or a reader takes part. A slow read must not age them.
-  const nowMs = (await operator.admin.clusterTime(patient(operator))) ?? operator.clock.wallMs();
+  const nowMs = await operator.admin.clusterTime(patient(operator));
   const statuses = await fewAtOnce(names, async (name) => {
     const topic = topics.get(connectorTopic(name, "status"));
     if (topic === undefined) return [];

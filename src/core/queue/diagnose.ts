@@ -1,5 +1,6 @@
 /** Decides whether a queue is stuck or losing jobs, and words the reasons. */
 
+import { formatDuration } from "../base/quantities.ts";
 import { count } from "../base/text.ts";
 import type { ShareGroupConfig } from "../config/group-config.ts";
 import type { TopicConfig } from "../config/topic-config.ts";
@@ -206,12 +207,12 @@ function* ofPartition(one: PartitionFacts, facts: QueueFacts, pace: Pace): Itera
     yield [reason, `${letters} of ${name} cannot be written: ${failures.letters}.`];
   }
   if (jobs.transactionMs >= STALL_MS) {
-    const message = `A transaction has been open in ${name} for ${span(jobs.transactionMs)}, and read_committed hides the jobs after its start.`;
+    const message = `A transaction has been open in ${name} for ${formatDuration(jobs.transactionMs)}, and read_committed hides the jobs after its start.`;
     yield ["open-transaction", message];
   }
   if (jobs.oldestLock !== undefined && jobs.oldestLock.heldMs >= pace.unusualMs) {
     const { heldMs, offset } = jobs.oldestLock;
-    const held = `A worker has held offset ${offset} of ${name} for ${span(heldMs)}.`;
+    const held = `A worker has held offset ${offset} of ${name} for ${formatDuration(heldMs)}.`;
     yield ["job-held-long", held];
   }
   yield* ofRetention(one, jobs, facts.settings);
@@ -249,10 +250,10 @@ function ofStall(
     return ["lock-limit", `${has}, and is at its limit of ${settings.maxRecordLocks} locks.`];
   }
   if (isRateLimited) return undefined;
-  const stalled = span(jobs.stalledMs);
+  const stalled = formatDuration(jobs.stalledMs);
   if (pace.lockedCount > 0 && Math.min(pace.quietMs, jobs.stalledMs) >= pace.unusualMs) {
     const held = count(pace.lockedCount, "job");
-    const message = `${has}. The workers hold ${held}, and have finished none for ${span(pace.quietMs)}.`;
+    const message = `${has}. The workers hold ${held}, and have finished none for ${formatDuration(pace.quietMs)}.`;
     return ["handlers-busy", message];
   }
   const awaitsTurn = pace.quietMs < STALL_MS && jobs.stalledMs < TURN_MS;
@@ -274,10 +275,10 @@ function* ofRetention(
     yield ["near-retention", message];
   } else if (hasDefaultRetention && !one.isExcluded) {
     if (jobs.backlogMs <= NEAR_RETENTION * retentionMs) return;
-    const message = `The ${oldest} is ${span(jobs.backlogMs)} old. It and the ${jobs.backlogBytes} bytes after it outlast the retention of ${span(retentionMs)}, so the topic keeps growing.`;
+    const message = `The ${oldest} is ${formatDuration(jobs.backlogMs)} old. It and the ${jobs.backlogBytes} bytes after it outlast the retention of ${formatDuration(retentionMs)}, so the topic keeps growing.`;
     yield ["topic-growing", message];
   } else if (retentionMs >= 0 && jobs.backlogMs > NEAR_RETENTION * (retentionMs + holdMs)) {
-    const message = `The ${oldest} is ${span(jobs.backlogMs)} old, and is kept for ${span(retentionMs + holdMs)}.`;
+    const message = `The ${oldest} is ${formatDuration(jobs.backlogMs)} old, and is kept for ${formatDuration(retentionMs + holdMs)}.`;
     yield ["near-retention", message];
   }
 }
@@ -288,9 +289,4 @@ function nameOf({ partition, topic }: PartitionFacts): string {
 
 function ready({ readyCount }: JobsReport): string {
   return count(readyCount, "waiting job");
-}
-
-function span(ms: number): string {
-  if (ms < 120_000) return `${Math.round(ms / 1_000)} s`;
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
 }

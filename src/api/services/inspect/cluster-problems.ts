@@ -1,6 +1,7 @@
 /** Says in sentences what is wrong with a cluster, the most serious problem first. */
 
 import type { ClusterProblem, MirrorDescription } from "../../../client/index.ts";
+import { formatDuration } from "../../../core/base/quantities.ts";
 import { count, named } from "../../../core/base/text.ts";
 import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
 import { subjectOf, type Uncopied } from "../../../core/model/uncopied.ts";
@@ -17,7 +18,6 @@ import {
   type VoterState,
   voterProblems,
 } from "./fragile-cluster.ts";
-import { span } from "./group-wording.ts";
 import { type Affected, applicationsFirst, type PartitionFaults } from "./partition-faults.ts";
 
 export interface ClusterState {
@@ -160,7 +160,7 @@ function incompleteMirror({ mirrors = [], uncopied = [] }: ClusterState): Cluste
   if (found.length === 0) return [];
   const listed = found
     .slice(0, NAMED_COUNT)
-    .map((one) => `${subjectOf(one)} (for ${span(one.ageMs)})`);
+    .map((one) => `${subjectOf(one)} (for ${formatDuration(one.ageMs)})`);
   const more = found.length > NAMED_COUNT ? ` and ${found.length - NAMED_COUNT} more` : "";
   const sentence = `Not copied from the source: ${listed.join(", ")}${more}. Run "ottla mirror status" for the reasons.`;
   return [{ kind: "mirror-incomplete", severity: "warning", sentence, topics: [] }];

@@ -1,5 +1,7 @@
 /** Explains in sentences whether a group is making progress, and if not, why. */
+
 import type { GroupDescription, GroupMemberDescription } from "../../../client/index.ts";
+import { formatDuration } from "../../../core/base/quantities.ts";
 import { isPlainOnWindows } from "../../../core/base/shell-words.ts";
 import { count } from "../../../core/base/text.ts";
 import { type GroupFacts, type GroupPartition, STALLED_MS, shownGroup } from "./group-facts.ts";
@@ -20,7 +22,6 @@ import {
   NAMED_COUNT,
   named,
   nameOf,
-  span,
 } from "./group-wording.ts";
 import { explainQueue } from "./queue-explain.ts";
 import { printable } from "./wording.ts";
@@ -79,7 +80,7 @@ function membership(group: GroupDescription, nowMs: number): Finding[] {
         ...late.slice(0, NAMED_COUNT).map(
           (member): Finding => ({
             kind: "not-joined",
-            sentence: `${capital(named(member))} has not rejoined because it has not polled. It will be removed from the group after at most ${span(member.rebalanceTimeoutMs)}.`,
+            sentence: `${capital(named(member))} has not rejoined because it has not polled. It will be removed from the group after at most ${formatDuration(member.rebalanceTimeoutMs)}.`,
           }),
         ),
         ...more("not-joined", late.length, "member"),
@@ -124,7 +125,7 @@ function reconciliation({ members }: GroupDescription): Finding[] {
   const findings = holding.slice(0, NAMED_COUNT).map(
     (member): Finding => ({
       kind: "not-revoked",
-      sentence: `${capital(named(member))} has not given up ${list((member.revoking ?? []).map(nameOf))}: it is still processing, or its rebalance callback has not returned. It will be removed from the group after at most ${span(member.rebalanceTimeoutMs)}.`,
+      sentence: `${capital(named(member))} has not given up ${list((member.revoking ?? []).map(nameOf))}: it is still processing, or its rebalance callback has not returned. It will be removed from the group after at most ${formatDuration(member.rebalanceTimeoutMs)}.`,
     }),
   );
   findings.push(...more("not-revoked", holding.length, "member"));
@@ -224,7 +225,7 @@ function transactions({ partitions: all }: GroupFacts, nowMs: number): Finding[]
       return { kind: "open-transaction", sentence };
     }
     const id = printable(transactionalId);
-    const sentence = `${waits} ${id}, which began at ${ago(startedAtMs, nowMs)} and times out after ${span(timeoutMs)}. ${abortAdvice(transactionalId, startedAtMs)}`;
+    const sentence = `${waits} ${id}, which began at ${ago(startedAtMs, nowMs)} and times out after ${formatDuration(timeoutMs)}. ${abortAdvice(transactionalId, startedAtMs)}`;
     return { kind: "open-transaction", sentence };
   });
   return [...findings, ...more("open-transaction", byProducer.size, "transaction")];
@@ -246,7 +247,7 @@ function pendingOffsets({ offsetsHolder }: GroupFacts, nowMs: number): Finding[]
   const { startTimestampMs: startMs, timeoutMs, transactionalId } = offsetsHolder;
   if (startMs === null || nowMs - startMs < PENDING_OFFSETS_MS) return [];
   const id = printable(transactionalId);
-  const sentence = `Offsets of the group are pending in the open transaction of ${id}, which began at ${ago(startMs, nowMs)} and times out after ${span(timeoutMs)}. A consumer that is assigned one of their partitions waits until it ends. ${abortAdvice(transactionalId, startMs)}`;
+  const sentence = `Offsets of the group are pending in the open transaction of ${id}, which began at ${ago(startMs, nowMs)} and times out after ${formatDuration(timeoutMs)}. A consumer that is assigned one of their partitions waits until it ends. ${abortAdvice(transactionalId, startMs)}`;
   return [{ kind: "open-transaction", sentence }];
 }
 

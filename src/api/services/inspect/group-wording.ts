@@ -1,5 +1,7 @@
 /** Phrases that the explanations of all types of group share. */
+
 import type { GroupMemberDescription, TopicPartition } from "../../../client/index.ts";
+import { formatDuration } from "../../../core/base/quantities.ts";
 import { count } from "../../../core/base/text.ts";
 import { printable } from "./wording.ts";
 
@@ -65,14 +67,5 @@ export function more(kind: FindingKind, found: number, what: string): Finding[] 
 }
 
 export function ago(timeMs: number, nowMs: number): string {
-  return `${new Date(timeMs).toISOString()} (${span(Math.max(0, nowMs - timeMs))} ago)`;
-}
-
-export function span(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.round(seconds / 60);
-  if (minutes < 120) return `${minutes} min`;
-  const hours = Math.round(minutes / 60);
-  return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`;
+  return `${new Date(timeMs).toISOString()} (${formatDuration(Math.max(0, nowMs - timeMs))} ago)`;
 }

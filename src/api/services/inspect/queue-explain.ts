@@ -1,9 +1,10 @@
 /** Explains whether a share group's workers keep up, and if not, why. */
 
+import { formatDuration } from "../../../core/base/quantities.ts";
 import { count } from "../../../core/base/text.ts";
 import type { GroupFacts, GroupPartition } from "./group-facts.ts";
 import { shownGroup } from "./group-facts.ts";
-import { type Finding, list, more, NAMED_COUNT, nameOf, span } from "./group-wording.ts";
+import { type Finding, list, more, NAMED_COUNT, nameOf } from "./group-wording.ts";
 
 export function explainQueue(facts: GroupFacts): Finding[] {
   const { group, partitions } = facts;
@@ -50,7 +51,7 @@ function lockedRecords({ locks }: GroupFacts, behind: readonly GroupPartition[])
   const findings = held.slice(0, NAMED_COUNT).map(
     (one): Finding => ({
       kind: "held-by-locks",
-      sentence: `The record at offset ${one.currentOffset} of ${nameOf(one)} is not finished, although ${finishedAhead(one)} after it are. It is locked by a slow worker or waits for a retry, and holds up no other record. A lock that is not renewed expires after ${span(locks.durationMs)}.`,
+      sentence: `The record at offset ${one.currentOffset} of ${nameOf(one)} is not finished, although ${finishedAhead(one)} after it are. It is locked by a slow worker or waits for a retry, and holds up no other record. A lock that is not renewed expires after ${formatDuration(locks.durationMs)}.`,
     }),
   );
   return [...findings, ...more("held-by-locks", held.length, "partition")];

@@ -192,6 +192,44 @@ it("has a listed column in every change around its rename, and no other column",
   ]);
 });
 
+it("copies no secret that had a listed column's name, and goes on after a rename that is undone", async () => {
+  const migrations = {
+    masked: "ALTER TABLE $t DROP card; ALTER TABLE $t RENAME a TO card",
+    replaced: "ALTER TABLE $t DROP card, ADD card text",
+    undone: "ALTER TABLE $t RENAME a TO b; UPDATE $t SET b = 'y'; ALTER TABLE $t RENAME b TO a",
+  };
+  const lists = { masked: ["id", "card"], replaced: ["id", "a", "card"], undone: ["id", "a"] };
+  const tables = Object.keys(migrations);
+  const test = await sourceCase(
+    world,
+    tables
+      .map((table) => `CREATE TABLE ${table} (id int PRIMARY KEY, card text, a text);`)
+      .join(""),
+    { tables: tables.map((table) => ({ table, columns: ["id", "a"] })) },
+  );
+  await (await test.follow()).stop();
+  for (const [table, sql] of Object.entries(migrations))
+    await test.sql(`INSERT INTO $t VALUES (1, 'secret', 'x'); ${sql}`.replaceAll("$t", table));
+  test.describe({ tables: Object.entries(lists).map(([table, columns]) => ({ table, columns })) });
+  const run = await test.follow();
+  await test.untilLines(run, "undone", 3);
+  const values = async (table: string) =>
+    (await test.records(table)).map(({ value }) => `${value}`);
+  expect(await Promise.all(tables.map(values))).toEqual([
+    ['{"id":1,"a":"x"}', '{"id":1,"card":"x"}'],
+    ['{"id":1,"a":"x"}', '{"id":1,"a":"x","card":null}'],
+    ['{"id":1,"a":"x"}', '{"id":1,"b":"y"}', '{"id":1,"a":"y"}'],
+  ]);
+});
+
+it("stops at a table that inherits from a listed one, until it is listed too", async () => {
+  const schema = `${ITEMS} CREATE TABLE old (PRIMARY KEY (id)) INHERITS (items); INSERT INTO old VALUES (1, 1)`;
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  expect(await test.refusal()).toContain('"public"."old" inherits from "public"."items"');
+  test.describe({ tables: ["items", "old"] });
+  await test.untilEqual(await test.follow(), "old");
+});
+
 it("writes a row above a megabyte, and stops at one above the limit until its column is left out", async () => {
   const schema =
     "CREATE TABLE docs (id int PRIMARY KEY, body text); INSERT INTO docs VALUES (1, repeat('x', 3000000))";

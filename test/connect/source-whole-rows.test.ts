@@ -79,7 +79,7 @@ it("stops at a partition that does not log whole rows, and then leaves only its 
   expect(statement).toBe('ALTER TABLE "public"."two" REPLICA IDENTITY FULL;');
   await test.sql(statement);
   const run = await test.follow();
-  expect(run.stderr).toContain("without all their values");
+  await run.until("it warns", () => run.stderr.includes("were skipped: PostgreSQL logged them"));
   expect([await versions(test, 1), await versions(test, 2)]).toEqual([
     ["old0", "old1", "old2"],
     ["two0", "two2"],
@@ -109,6 +109,11 @@ it("goes on through new partitions, and refuses a virtual column, with the trigg
   await expect(
     test.sql("ALTER TABLE docs ADD twice int GENERATED ALWAYS AS (2 * n)"),
   ).rejects.toThrow(/write STORED|syntax error/);
+  await test.sql("CREATE PUBLICATION other FOR ALL TABLES");
+  await test
+    .sql("ALTER TABLE docs ADD twice int GENERATED ALWAYS AS (2 * n) STORED")
+    .catch((thrown) => expect(`${thrown}`).toContain("publish_generated_columns"));
+  expect(await test.sql("UPDATE docs SET n = 3 RETURNING id")).toHaveLength(3);
 });
 
 it("repairs the topic after another replica identity, and invents no key and no old value", async () => {

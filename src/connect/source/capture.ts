@@ -8,12 +8,10 @@ import { inAttempt } from "../runner.ts";
 import { BATCH_BYTES_MAX, ensureTopics } from "../topics.ts";
 import { readServer } from "./catalog.ts";
 import { Changes, PART_BYTES } from "./changes.ts";
-import { namesSince } from "./core/column-names.ts";
 import { judgeFacts } from "./core/facts.ts";
 import { OTHER_HISTORY, whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import { Replication } from "./replication.ts";
-import { copiedColumns } from "./requirements.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import {
@@ -85,7 +83,7 @@ export class Capture {
       { context, replication, tables, state, confirmedLsn, otherHistory },
       position,
     );
-    void this.#watch(changes);
+    void this.#watch(changes, tables);
     await tables.start();
     for (;;) {
       await this.#takeSnapshots(found, tables, changes);
@@ -129,18 +127,13 @@ export class Capture {
       const { facts, verdict } = this.#judge(wanted, found);
       const key = keyOf(wanted);
       const [name, stored] = [quoteTable(wanted), state.get(key)];
-      const table = found.tables.get(name)!;
-      const { keyForm, oid } = table;
+      const { keyForm, oid } = found.tables.get(name)!;
       const partitionsCount =
         found.topics.find((each) => each.name === wanted.topic)?.partitions.length ?? 0;
       const isSameTable = stored?.oid === oid || stored?.name === name;
       // This claims the topic in a commit before its first records, which stay in the log if they are aborted.
       if (!isSameTable || stored.keyForm !== keyForm || stored.partitionsCount !== partitionsCount)
         state.set(key, { oid, name, keyForm, partitionsCount, key: [], facts: [] });
-      else if (stored.names !== undefined) {
-        const listed = stored.oid === oid ? copiedColumns(wanted, table, found.server.version) : [];
-        state.set(key, { ...stored, names: namesSince(stored.names, listed) });
-      }
       if (verdict === "grown") state.set(key, { ...state.get(key)!, facts: [...facts.keys()] });
     }
     return found;
@@ -185,7 +178,7 @@ export class Capture {
   }
 
   /** Runs beside the changes, on its own connection, because a query may wait for a migration's lock. */
-  async #watch(changes: Changes): Promise<void> {
+  async #watch(changes: Changes, tables: Tables): Promise<void> {
     const { context, settings } = this.#options;
     const { progress, signal } = context;
     const lag = setInterval(() => {
@@ -200,7 +193,7 @@ export class Capture {
           this.#isOutdated ||=
             found.findings.some(({ kind }) => kind === "problem") ||
             settings.tables.some((wanted) => this.#judge(wanted, found).verdict !== "same");
-          progress.warnings = await outboxWarnings(settings, client);
+          progress.warnings = [...(await outboxWarnings(settings, client)), ...tables.warnings];
           await sleep(SURVEY_INTERVAL_MS, undefined, { signal });
         }
       }).catch(async () => {

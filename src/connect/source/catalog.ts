@@ -3,6 +3,7 @@ import { type Client, escapeLiteral } from "pg";
 import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
 import { looseColumnsSql } from "../postgres/loose-keys.ts";
+import type { Attribute } from "./core/listed-columns.ts";
 import { type Column, parseLsn } from "./core/pgoutput.ts";
 import type { Server } from "./core/position.ts";
 import { keyFormOf, type TypedColumn } from "./row-shape.ts";
@@ -31,6 +32,8 @@ export interface CatalogTable extends TableName {
   /** The table and its partitions at any depth. */
   readonly parts: readonly Part[];
   readonly ancestors: readonly number[];
+  /** The tables that inherit from it without being partitions. */
+  readonly children: readonly TableName[];
   /** Those that publish its updates or deletions without some columns. PostgreSQL then refuses them if the identity is FULL. */
   readonly partialPublications: readonly string[];
 }
@@ -73,6 +76,9 @@ SELECT json_build_object(
   'hasLooseKey', ${looseColumnsSql("i.indrelid = c.oid AND i.indisprimary")} <> '{}',
   'droppedColumnsCount', (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attisdropped),
   'ancestors', ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid),
+  'children', ARRAY(SELECT json_build_object('schema', s.nspname, 'name', p.relname)
+    FROM pg_inherits JOIN pg_class p ON p.oid = inhrelid JOIN pg_namespace s ON s.oid = p.relnamespace
+    WHERE inhparent = c.oid AND c.relkind = 'r'),
   'partialPublications', ARRAY(SELECT b.pubname FROM pg_publication b, LATERAL (
       SELECT count(*) AS entries, count(prattrs) AS lists FROM pg_publication_rel
       WHERE prpubid = b.oid AND (prrelid = ANY (tree.oids) OR prrelid IN (SELECT pg_partition_ancestors(c.oid)))) r
@@ -193,12 +199,38 @@ export async function readServer(client: Client, slotName: string): Promise<Cata
   return { ...server, walLsn: parseLsn(wal), slot: confirmed };
 }
 
-export async function isAnyEmpty(client: Client, oids: readonly number[]): Promise<boolean> {
+/** Whether the transaction, or one that began after it, has created one of the partitions. It takes no lock. */
+export async function isAnyNew(
+  client: Client,
+  oids: readonly number[],
+  xid: number,
+): Promise<boolean> {
   const { rows } = await client.query(
-    "SELECT FROM unnest($1::oid[]) AS oid WHERE pg_relation_size(oid) = 0",
-    [oids],
+    "SELECT FROM pg_inherits WHERE inhrelid = ANY ($1) AND age(xmin) BETWEEN 0 AND age($2::xid)",
+    [oids, xid],
   );
   return rows.length > 0;
+}
+
+/** Dropped columns too. It takes no lock. */
+export async function readAttributes(
+  client: Client,
+  oid: number,
+  version: number,
+): Promise<Attribute[]> {
+  const { rows } = await client.query(
+    "SELECT attname, attnum, attisdropped, attgenerated FROM pg_attribute WHERE attrelid = $1 AND attnum > 0",
+    [oid],
+  );
+  return rows.map(({ attgenerated, attisdropped, attname, attnum }) => ({
+    name: attname,
+    number: attnum,
+    isInStream: !attisdropped && isReplicated(attgenerated, version),
+  }));
+}
+
+export function isReplicated(generated: string, version: number): boolean {
+  return generated === "" || (generated === "s" && version >= GENERATED_VERSION);
 }
 
 interface CatalogType {

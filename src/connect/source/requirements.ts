@@ -7,6 +7,7 @@ import {
   type CatalogServer,
   type CatalogTable,
   GENERATED_VERSION,
+  isReplicated,
   type Publication,
 } from "./catalog.ts";
 import type { WantedTable } from "./format.ts";
@@ -43,9 +44,7 @@ export function copiedColumns(
   version: number,
 ): CatalogColumn[] {
   return columns.filter(
-    ({ generated, name }) =>
-      (generated === "" || (generated === "s" && version >= GENERATED_VERSION)) &&
-      (only?.includes(name) ?? true),
+    ({ generated, name }) => isReplicated(generated, version) && (only?.includes(name) ?? true),
   );
 }
 
@@ -54,6 +53,7 @@ export function tableFindings(
   wanted: WantedTable,
   table: CatalogTable | undefined,
   server: CatalogServer,
+  publication: Publication | undefined,
 ): Finding[] {
   const { user, version } = server;
   const name = quoteTable(wanted);
@@ -68,11 +68,14 @@ export function tableFindings(
     isMet || findings.push(problem(text, sql));
   const copied = copiedColumns(wanted, table, version).map((column) => column.name);
   if (!/[rp]/.test(table.kind)) return [problem(`${name} is not a table`)];
-  need(
-    table.key.length > 0,
-    `${name} has no primary key, which its records need as their key. If it had one, add that again. Otherwise it needs a new one`,
-    `ALTER TABLE ${name} ADD COLUMN ${copied.includes("id") ? "row_id" : "id"} bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY; -- or use columns that it has`,
-  );
+  if (publication?.tables.some(({ oid }) => oid === table.oid))
+    need(table.key.length > 0, `${name} has no primary key; add the one that it had again`);
+  else
+    need(
+      table.key.length > 0,
+      `${name} has no primary key, which its records need as their key`,
+      `ALTER TABLE ${name} ADD COLUMN ${copied.includes("id") ? "row_id" : "id"} bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY; -- or use columns that it has`,
+    );
   need(
     !table.isKeyDeferrable,
     `the primary key of ${name} is DEFERRABLE, so two rows can share a key for a moment; create it again without that`,
@@ -84,7 +87,7 @@ export function tableFindings(
   ]))
     need(
       copied.includes(column),
-      `${name} needs the column ${escapeIdentifier(column)}, which is missing, generated, or left out of columns`,
+      `${name} needs the column ${escapeIdentifier(column)}, which is missing, renamed, generated, or left out of columns`,
     );
   need(
     table.mayRead,
@@ -210,6 +213,15 @@ export function planPublication(
         ),
       );
   }
+  for (const table of tables) {
+    const child = table.children.map(quoteTable).find((each) => !found.has(each));
+    if (child !== undefined)
+      findings.push(
+        problem(
+          `${child} inherits from ${quoteTable(table)}, whose topic would lack its rows. List it as a table of its own`,
+        ),
+      );
+  }
   // The SQL includes an outbox that an earlier finding creates.
   const missing = wanted
     .filter((each) => each.topic === undefined || found.has(quoteTable(each)))
@@ -229,7 +241,7 @@ export function planPublication(
   // While a table has a problem, publishing it could make its updates fail.
   findings.push(
     problem(
-      `${server.user} may not publish the tables. Their owner can, once they have no other problem`,
+      `${server.user} may not publish the tables. Once they have no other problem, a superuser can, or their owner with the right CREATE on the database`,
       sql,
     ),
   );

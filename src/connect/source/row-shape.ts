@@ -71,6 +71,11 @@ export class RowShape {
     this.#headers = isRow ? [{ key: TYPES_HEADER, value: Buffer.from(JSON.stringify(types)) }] : [];
   }
 
+  /** Of the columns that it prints. */
+  get names(): string[] {
+    return this.#fields.map(({ name }) => name);
+  }
+
   hasKey(tuple: Tuple): boolean {
     return this.#keyFields.every(({ index }) => typeof tuple[index] === "string");
   }

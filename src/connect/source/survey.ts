@@ -65,7 +65,7 @@ export async function survey(
   const publication = await readPublication(client, settings.slot);
   for (const wanted of settings.tables) {
     const table = tables.get(quoteTable(wanted));
-    findings.push(...tableFindings(wanted, table, server));
+    findings.push(...tableFindings(wanted, table, server, publication));
     const topic = topics.find(({ name }) => name === wanted.topic);
     // In another partition, the tombstone of the old spelling could delete the row from a sink.
     if (table?.hasLooseKey && (topic?.partitions.length ?? wanted.partitions ?? 1) > 1)

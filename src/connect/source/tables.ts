@@ -1,10 +1,16 @@
 /** Routes each change and each row of a snapshot to its table's topic, or to the outbox. */
-import { type Client, escapeIdentifier } from "pg";
+import type { Client } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, isAnyEmpty, TypeNames } from "./catalog.ts";
-import { nameIn, namesAtSnapshot } from "./core/column-names.ts";
+import {
+  type CatalogServer,
+  isAnyNew,
+  isReplicated,
+  readAttributes,
+  TypeNames,
+} from "./catalog.ts";
 import { fieldFacts, partFact } from "./core/facts.ts";
+import { type Attribute, listedNames } from "./core/listed-columns.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -36,21 +42,31 @@ export interface Description {
   readonly xid: number;
 }
 
-/** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
-type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
+/**
+ * Null for a table whose changes are left to its first snapshot, or that the file does not list. It has no shape
+ * while the listed columns cannot be found.
+ */
+type Route = { readonly wanted: WantedTable; readonly shape: RowShape | undefined } | null;
+
+interface Described {
+  readonly columns: readonly TypedColumn[];
+  /** Only if the file lists columns. */
+  readonly attributes: readonly Attribute[];
+}
 
 export class Tables {
   readonly writer: Writer;
+  /** Which changes this attempt has skipped. */
+  readonly warnings: Set<string> = new Set();
   readonly #options: TablesOptions;
   readonly #types: TypeNames;
   readonly #visibility: Visibility;
   readonly #topics = new Map<WantedTable, TableTopic>();
   readonly #outbox: Outbox | undefined;
-  readonly #columns = new Map<number, readonly TypedColumn[]>();
+  readonly #described = new Map<number, Described>();
   readonly #routes = new Map<number, Route>();
   /** The tables that have lacked the replica identity FULL since their last snapshot. */
   readonly #partlyLogged = new Set<WantedTable>();
-  readonly #withSkips = new Set<WantedTable>();
 
   constructor(options: TablesOptions) {
     const { client, context, server, settings, state, writer } = options;
@@ -105,19 +121,23 @@ export class Tables {
 
   async describe(oid: number, description: Description): Promise<void> {
     const { columns, logsWholeRows, partitions, xid } = description;
-    const { client, state } = this.#options;
-    await this.#visibility.reach(xid);
-    this.#columns.set(oid, await this.#types.of(columns));
-    this.#routes.delete(oid);
+    const { client, server, state } = this.#options;
     const wanted = this.#wanted(oid);
+    await this.#visibility.reach(xid);
+    this.#described.set(oid, {
+      columns: await this.#types.of(columns),
+      attributes: wanted?.columns ? await readAttributes(client, oid, server.version) : [],
+    });
+    this.#routes.delete(oid);
     if (wanted?.topic === undefined) return;
     if (!logsWholeRows) this.#partlyLogged.add(wanted);
     // TRUNCATE keeps the file of a partition that its own transaction has created, so no fact shows it.
-    if (!logsWholeRows || (partitions.length > 0 && (await isAnyEmpty(client, partitions))))
+    if (!logsWholeRows || (partitions.length > 0 && (await isAnyNew(client, partitions, xid))))
       this.#askForSnapshot(wanted);
     const stored = state.get(keyOf(wanted))!;
     if (stored.facts.length === 0) return;
-    const copied = columns.filter(({ name }) => wanted.columns?.includes(name) ?? true);
+    const only = this.#route(oid)?.shape?.names;
+    const copied = columns.filter(({ name }) => only?.includes(name));
     const facts = [
       ...new Set([...stored.facts, ...fieldFacts(copied), ...partitions.map(partFact)]),
     ];
@@ -129,11 +149,17 @@ export class Tables {
     if (route === null) return;
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
-    if (topic === undefined) {
+    if (shape === undefined) {
+      this.#skip(wanted, "after a migration, their listed columns could not be told from others");
+    } else if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
-    } else if (!topic.change(shape, change, origin, !this.#partlyLogged.has(wanted)))
-      this.#skipIncomplete(wanted);
+    } else if (!topic.change(shape, change, origin, !this.#partlyLogged.has(wanted))) {
+      this.#skip(
+        wanted,
+        "PostgreSQL logged them without REPLICA IDENTITY FULL, so they lack values",
+      );
+    }
   }
 
   async truncate(oids: readonly number[], origin: Origin, pause: Pause): Promise<void> {
@@ -160,8 +186,13 @@ export class Tables {
       return;
     const { key, oid } = table;
     const columns = copiedColumns(wanted, table, found.server.version);
-    const names = wanted.columns && namesAtSnapshot(columns);
-    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], names };
+    const layout = wanted.columns && {
+      numbers: table.columns.flatMap(({ generated, number }) =>
+        isReplicated(generated, found.server.version) ? number : [],
+      ),
+      listed: columns.map(({ name, number }) => ({ name, number })),
+    };
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], layout };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
     const estimate = leaves.reduce((sum, { estimatedRows }) => sum + estimatedRows, 0);
@@ -197,19 +228,18 @@ export class Tables {
     const facts = [...factsOf(settings, wanted, table, found).keys()];
     state.set(keyOf(wanted), { ...stored, facts });
     this.#partlyLogged.delete(wanted);
-    this.#withSkips.delete(wanted);
     this.#routes.clear();
     context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
   }
 
-  /** A value from the topic or the table could make a row that never existed. */
-  #skipIncomplete(wanted: WantedTable): void {
-    if (this.#withSkips.has(wanted)) return;
-    this.#withSkips.add(wanted);
-    this.#options.context.log(
-      `PostgreSQL logged changes of ${quoteTable(wanted)} without all their values, while it or a partition lacked REPLICA IDENTITY FULL. A snapshot will write those rows as they are now`,
+  /** A value from anywhere else could make a row that never existed, or show a secret. */
+  #skip(wanted: WantedTable, reason: string): void {
+    const { context, state } = this.#options;
+    if (state.get(keyOf(wanted))!.facts.length > 0) this.#askForSnapshot(wanted);
+    this.warnings.add(
+      `changes of ${quoteTable(wanted)} were skipped: ${reason}. A snapshot writes those rows as they are now`,
     );
-    this.#askForSnapshot(wanted);
+    if (context.progress.warnings.length === 0) context.progress.warnings = [...this.warnings];
   }
 
   #askForSnapshot(wanted: WantedTable): void {
@@ -231,18 +261,17 @@ export class Tables {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const columns = this.#columns.get(oid)!;
-      const only = wanted.columns?.map((listed) => {
-        const name = nameIn(columns, listed, stored.names);
-        if (name !== undefined) return name;
-        throw stopped(
-          `a change of ${stored.name} lacks the column ${escapeIdentifier(listed)}. In columns, give its new name, or remove it`,
-        );
-      });
-      const shape = new RowShape(columns, { key: stored.key, only, format: settings.format });
-      const keyForm = keyFormOf(shape.columns, stored.key);
+      const { attributes, columns } = this.#described.get(oid)!;
+      const keyForm = keyFormOf(columns, stored.key);
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));
+      const names = columns.map(({ name }) => name);
+      const only =
+        wanted.columns && stored.layout
+          ? listedNames(names, { file: wanted.columns, now: attributes, layout: stored.layout })
+          : (wanted.columns ?? names);
+      const shape =
+        only && new RowShape(columns, { key: stored.key, only, format: settings.format });
       route = { wanted, shape };
     }
     this.#routes.set(oid, route);

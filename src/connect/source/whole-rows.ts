@@ -7,7 +7,10 @@ import { advice, type Finding, problem } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, type CatalogTable, GENERATED_VERSION, GUARD } from "./catalog.ts";
 
-/** It looks only at the statement's own tables, because each of its ALTER TABLEs fires it again. */
+/**
+ * It looks only at the statement's own tables, because each of its ALTER TABLEs fires it again. EXPLAIN deletes
+ * nothing, but makes PostgreSQL check the replica identity against the publications.
+ */
 const GUARD_SQL = `CREATE OR REPLACE FUNCTION ${GUARD}() RETURNS event_trigger LANGUAGE plpgsql AS $$
 DECLARE part regclass;
 BEGIN
@@ -16,12 +19,15 @@ BEGIN
     JOIN pg_class child ON child.oid = inhrelid JOIN pg_class parent ON parent.oid = inhparent
     WHERE child.relispartition AND child.relkind IN ('r', 'p') AND child.relreplident <> 'f' AND parent.relreplident = 'f'
   LOOP EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', part); END LOOP;
-  FOR part IN SELECT objid FROM pg_event_trigger_ddl_commands()
-    JOIN pg_publication_rel ON prrelid = objid JOIN pg_class ON pg_class.oid = objid JOIN pg_attribute ON attrelid = objid
-    WHERE relreplident = 'f' AND attgenerated = 'v' AND NOT attisdropped
-  LOOP RAISE 'a virtual column would block the updates of the published table %; write STORED', part; END LOOP;
+  FOR part IN SELECT DISTINCT objid FROM pg_event_trigger_ddl_commands() JOIN pg_attribute ON attrelid = objid
+    WHERE attgenerated <> '' AND NOT attisdropped
+  LOOP BEGIN
+    EXECUTE format('EXPLAIN DELETE FROM %s', part);
+  EXCEPTION WHEN invalid_column_reference THEN
+    RAISE 'this would block the updates of %; write STORED, and give its publications publish_generated_columns = stored', part;
+  WHEN OTHERS THEN NULL; END; END LOOP;
 END $$;
-CREATE EVENT TRIGGER ${GUARD} ON ddl_command_end WHEN TAG IN ('CREATE TABLE', 'ALTER TABLE') EXECUTE FUNCTION ${GUARD}();`;
+CREATE EVENT TRIGGER ${GUARD} ON ddl_command_end WHEN TAG IN ('CREATE SCHEMA', 'CREATE TABLE', 'ALTER TABLE') EXECUTE FUNCTION ${GUARD}();`;
 
 export function wholeRowFindings(table: CatalogTable, { version }: CatalogServer): Finding[] {
   const name = quoteTable(table);
@@ -70,7 +76,7 @@ export function guardFindings(
       ? ["a new partition does not inherit REPLICA IDENTITY FULL, and stops the connector"]
       : []),
     ...(tables.length > 0 && version >= GENERATED_VERSION
-      ? ["a new virtual column blocks the updates of a table with REPLICA IDENTITY FULL"]
+      ? ["a new generated column can block the updates of a table with REPLICA IDENTITY FULL"]
       : []),
   ];
   if (hasGuard || risks.length === 0) return [];

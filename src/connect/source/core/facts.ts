@@ -3,7 +3,7 @@
  * attached partition. Each leaves a trace in the catalog, so the connector stores the *facts* under which
  * a topic last equalled its table, and compares the two again when one goes or a harmful one comes.
  */
-import type { ColumnNames } from "./column-names.ts";
+import type { Layout } from "./listed-columns.ts";
 import type { Column } from "./pgoutput.ts";
 
 /** Each fact, and whether it can appear without changing a row, as a new column of nulls does. */
@@ -22,7 +22,7 @@ export interface TableState {
   /** Empty while nothing is known of the topic's rows. */
   readonly facts: readonly string[];
   /** Only if the file lists columns. */
-  readonly names?: ColumnNames | undefined;
+  readonly layout?: Layout | undefined;
 }
 
 /**

@@ -24,11 +24,16 @@ import { httpApisOf } from "../core/config/http-config.ts";
 import { auditSettingsOf } from "../core/config/security/access-config.ts";
 import { bypassOf, checkPeerAuthentication } from "../core/config/security/peer-authentication.ts";
 import { configBoolean, configNumber } from "../core/config/values.ts";
+import { needsMigration } from "../core/metadata/migration.ts";
 import { toOttlaError } from "../core/model/errors.ts";
-import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
+import {
+  HIGHEST_METADATA_VERSION,
+  LOWEST_METADATA_VERSION,
+} from "../core/model/metadata-version.ts";
 import type { Logger } from "../ports/logger.ts";
 import { type Authenticator, loginOf } from "../server/access/login/authenticator.ts";
 import { Broker } from "../server/broker/broker.ts";
+import type { BrokerPorts } from "../server/lifecycle/open-metadata.ts";
 import { withClusterClock } from "../server/quorum/cluster-clock.ts";
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
@@ -88,13 +93,21 @@ export async function runBroker(config: BrokerConfig, options: RunBrokerOptions)
     // Before any directory is locked or opened, so that all of them stay untouched.
     const paths = [...config.logDirs, config.metadataLogDir ?? []].flat();
     const level = await storedFormatVersion(ports.files, paths);
-    checkPeerAuthentication(config, level ?? HIGHEST_METADATA_VERSION);
+    const startLevel = Math.max(level ?? HIGHEST_METADATA_VERSION, LOWEST_METADATA_VERSION);
+    checkPeerAuthentication(config, startLevel);
     warnOfBypass(logger, config);
     await refuseSharedPorts(config.listeners);
+    // The listeners need the cluster time too, because the gateway gives records their timestamps.
+    const timed = withClusterClock(ports, config.nodeId);
+    const acceptors = await loadTls(config, timed);
+    if (level !== undefined && needsMigration(level)) {
+      await (await import("./check-full-stop.ts")).checkFullStop(ports, config, level);
+    }
     await makeDataPrivate(paths, logger);
     const running = await RunningBroker.start(
-      ports,
+      timed,
       await resolveOwnBootstrapServer(config),
+      acceptors,
       options,
     );
     const ready = running.announceReady();
@@ -128,14 +141,12 @@ class RunningBroker {
   }
 
   static async start(
-    machine: NodePorts,
+    ports: NodePorts & BrokerPorts,
     config: BrokerConfig,
+    acceptors: ReadonlyMap<string, TlsAcceptor>,
     { supervisor }: RunBrokerOptions,
   ): Promise<RunningBroker> {
-    // The listeners need the cluster time too, because the gateway gives records their timestamps.
-    const ports = withClusterClock(machine, config.nodeId);
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
-    const acceptors = await loadTls(config, ports);
     const objects =
       config.remote && (await openCheckedStore(ports, config.remote.location.url, config));
     const gateway = new GatewayHost(ports, config);

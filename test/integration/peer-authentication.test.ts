@@ -1,16 +1,17 @@
-/** A broker that enforces ACLs while its internal listener is open, before and after level 8. */
+/** A broker that enforces ACLs while its internal listener is open. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Admin } from "../../src/client/index.ts";
 import { BrokerProcess } from "../../src/main/broker-process.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
+import { snapshot } from "../release/directory-snapshot.ts";
 
 const REFUSAL = { code: "INVALID_CONFIG", message: expect.stringContaining("inter.broker.tls") };
 
-test("an existing cluster starts with a warning, and reaches level 8 only with the setting", async () => {
+test("neither a new cluster nor one at level 7 starts without the setting, or changes its directory", async () => {
   const directory = mkdtempSync(join(tmpdir(), "ottla-peers-"));
   const data = mkdtempSync(join(directory, "data-"));
   const [grpcPort, internalPort] = await freePorts(2);
@@ -39,14 +40,11 @@ test("an existing cluster starts with a warning, and reaches level 8 only with t
   expect(readdirSync(data)).toEqual([]);
 
   execFileSync("tar", ["-xzf", "test/release/fixtures/format-7/clean-stop.tar.gz", "-C", data]);
-  expect(readFileSync((await restart()).logFile, "utf8")).toMatch(/INSECURE.*inter\.broker\.tls/);
-  await expect(admin.upgradeCluster()).rejects.toMatchObject({
-    code: "FEATURE_UPDATE_FAILED",
-    message: expect.stringMatching(/on broker 1, .*inter\.broker\.tls/),
-  });
-  expect(await admin.upgradeCluster({ metadataVersion: 7 })).toMatchObject({ metadataVersion: 7 });
+  const before = snapshot(data);
+  await expect(restart()).rejects.toMatchObject(REFUSAL);
+  expect(snapshot(data)).toEqual(before);
 
   await restart({ "inter.broker.tls": "off" });
-  expect(await admin.upgradeCluster({ metadataVersion: 8 })).toMatchObject({ metadataVersion: 8 });
+  expect(await admin.describeCluster()).toMatchObject({ metadataVersion: 13 });
   await expect(restart()).rejects.toMatchObject(REFUSAL);
 });

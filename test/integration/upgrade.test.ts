@@ -80,7 +80,7 @@ test("the level rises only once every broker supports it, and a rollback works u
   await admin.deleteTopics(["orders"]);
   await expect
     .poll(async () => (await cluster("describe")).stdout)
-    .toMatch(new RegExp(`MetadataVersion: ${NEXT_LEVEL}\n[^]*broker 3: 1-${NEXT_LEVEL}\n`));
+    .toMatch(new RegExp(`MetadataVersion: ${NEXT_LEVEL}\n[^]*broker 3: \\d+-${NEXT_LEVEL}\n`));
 
   await running.get(3).stop(60_000);
   const before = snapshot(dataOf(3));

@@ -1,7 +1,7 @@
 /** A local cluster in which each broker can be started from a different build. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -100,12 +100,23 @@ export class MixedCluster implements AsyncDisposable {
     return readFileSync(this.#pathOf(id, "broker.log"), "utf8");
   }
 
-  /** Resolves when `/health/caught-up` succeeds, as a rolling restart requires. */
-  async start(
-    id: number,
-    build: Build,
-    overrides: Readonly<Record<string, string>> = {},
-  ): Promise<void> {
+  /** Empties the data directory of a broker that is not running. */
+  erase(id: number): void {
+    rmSync(this.dataOf(id), { recursive: true });
+    mkdirSync(this.dataOf(id));
+  }
+
+  /** For a broker's first start: kills it as soon as its log has `text`. */
+  async startAndKill(id: number, build: Build, text: string): Promise<void> {
+    const child = this.#spawn(id, build, {});
+    while (!this.logOf(id).includes(text)) {
+      if (hasExited(child)) throw this.#unexpectedExit(id, child);
+      await sleep(1);
+    }
+    await this.kill(id);
+  }
+
+  #spawn(id: number, build: Build, overrides: Readonly<Record<string, string>>): ChildProcess {
     const log = openSync(this.#pathOf(id, "broker.log"), "a");
     const variables = Object.entries(process.env).filter(([name]) => !isBrokerVariable(name));
     const flags = Object.entries(overrides).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
@@ -128,6 +139,16 @@ export class MixedCluster implements AsyncDisposable {
     );
     closeSync(log);
     this.#processes.set(id, child);
+    return child;
+  }
+
+  /** Resolves when `/health/caught-up` succeeds, as a rolling restart requires. */
+  async start(
+    id: number,
+    build: Build,
+    overrides: Readonly<Record<string, string>> = {},
+  ): Promise<void> {
+    const child = this.#spawn(id, build, overrides);
     const url = `${this.httpUrlOf(id)}/health/caught-up`;
     await eventually(`broker ${id} has caught up`, async () => {
       if (hasExited(child)) throw this.#unexpectedExit(id, child);

@@ -3,6 +3,7 @@
  */
 import { OttlaError } from "../../src/core/model/errors.ts";
 import type { LogIndex, Term } from "../../src/core/model/ids.ts";
+import type { RaftHello } from "../../src/server/quorum/cluster-formation.ts";
 import type {
   CommittedEntry,
   MetadataLog,
@@ -17,6 +18,7 @@ interface Waiting {
 }
 
 export class FakeMetadataLog implements MetadataLog {
+  peers: readonly RaftHello[] = [];
   readonly committed: CommittedEntry[] = [];
   /** Proposals wait for `commit()`. */
   held = false;
@@ -110,6 +112,10 @@ export class FakeMetadataLog implements MetadataLog {
 
   isBestConnected(): boolean {
     return true;
+  }
+
+  hellos(): readonly RaftHello[] {
+    return this.peers;
   }
 
   hasDialledSince(): boolean {

@@ -4,7 +4,6 @@ import type { Command } from "commander";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { ConfigWarning } from "../../core/config/warnings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { SUPPORTED_METADATA_VERSIONS } from "../../core/model/metadata-version.ts";
 import { brokerEnvironment } from "../../main/environment.ts";
 import { decodeProperties, parseAssignment, parseProperties } from "../../main/properties.ts";
 import { collect } from "../arguments.ts";
@@ -56,8 +55,7 @@ export async function brokerConfig(options: BrokerOptions): Promise<GivenConfig>
   );
   const { configWarnings } = await import("../../core/config/warnings.ts");
   // The level of the cluster is not known yet. A starting broker reads it, and applies its rules.
-  const [lowestLevel] = SUPPORTED_METADATA_VERSIONS;
-  const config = parseBrokerConfig(new Map([...inFile, ...overrides]), lowestLevel);
+  const config = parseBrokerConfig(new Map([...inFile, ...overrides]), 0);
   if (environment.suggestions.size > 0) {
     const fields = { didYouMean: Object.fromEntries(environment.suggestions) };
     warnings.push({ message: "ignored variables resemble broker settings", fields });

@@ -73,7 +73,7 @@ Examples:
         verify,
         despiteClone: options.despiteClone,
       });
-      const { objection } = recovery.plan;
+      const { before, image, objection } = recovery.plan;
       if (objection !== undefined && execute) {
         // The message has its own advice, and the general advice of its code would mislead.
         note(`error: ${objection.message} (${objection.code})`);
@@ -83,6 +83,11 @@ Examples:
       const report = recoveryReport(recovery);
       if (options.output === "json") await writeJson(report);
       else await writeLine(formatRecovery(report));
+      const [from, to] = [before.image.metadataVersion, image.metadataVersion];
+      if (from !== to)
+        note(
+          `warning: the recovery migrates the cluster from metadata.version ${from} to ${to}, so start every node with this release`,
+        );
       if (objection !== undefined)
         note(`warning: --execute would be refused: ${objection.message}`);
     });

@@ -225,6 +225,9 @@ export class MetadataDelta {
       case "remove-topic":
         this.#removeTopic(record.topicId);
         return;
+      case "rename-topic":
+        this.#renameTopic(this.#topic(record.topicId), record.name);
+        return;
       case "partition":
         this.#addPartition(record);
         return;
@@ -357,6 +360,17 @@ export class MetadataDelta {
     if (this.#configs.current.has(resource)) {
       this.#configs.change().delete(resource);
       this.#changedConfigs.add(resource);
+    }
+  }
+
+  #renameTopic({ id, name: old }: TopicImage, name: string): void {
+    assert(!this.#topicIds.current.has(name), `topic ${old} is renamed to the topic ${name}`);
+    this.#changeTopic(id, { name });
+    this.#topicIds.change().delete(old);
+    this.#topicIds.change().set(name, id);
+    for (const [key, value] of this.#configs.current.get(configResource("topic", old)) ?? []) {
+      this.#setConfig({ type: "config", resource: "topic", name: old, key, value: null });
+      this.#setConfig({ type: "config", resource: "topic", name, key, value });
     }
   }
 

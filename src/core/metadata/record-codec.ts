@@ -135,6 +135,7 @@ const LAYOUTS = {
   },
   "mirror-cuts": { version: 1, since: STANDBY_METADATA_VERSION, required: ["topics"] },
   "remove-topic": { version: 1, since: 1, required: ["topicId"] },
+  "rename-topic": { version: 1, since: 1, required: ["topicId", "name"] },
   partition: {
     version: 1,
     since: 1,

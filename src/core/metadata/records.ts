@@ -100,6 +100,13 @@ export interface RemoveTopicRecord {
   readonly topicId: TopicId;
 }
 
+/** Only the migration writes it, while no broker serves. The topic's settings move with it. */
+export interface RenameTopicRecord {
+  readonly type: "rename-topic";
+  readonly topicId: TopicId;
+  readonly name: string;
+}
+
 /** The whole state of a partition. */
 export interface PartitionState {
   /** In order of preference: the first is the preferred leader. */
@@ -242,6 +249,7 @@ export type MetadataRecord =
   | SettingOriginsRecord
   | UncopiedRecord
   | RemoveTopicRecord
+  | RenameTopicRecord
   | PartitionRecord
   | PartitionChangeRecord
   | ConfigRecord

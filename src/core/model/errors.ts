@@ -784,6 +784,12 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "This data directory belongs to another broker: give each broker its own.",
   ),
+  FULL_STOP_REQUIRED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Stop every node, and then start them all with this release. To avoid downtime, start this node with its old release again, roll the cluster to 0.6.0, run `ottla cluster upgrade`, and then roll to this release. Read docs/upgrading.md first.",
+  ),
   NEWER_RELEASE_REQUIRED: row(
     -1,
     false,

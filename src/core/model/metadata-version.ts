@@ -14,7 +14,7 @@ export interface FeatureLevel {
 }
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 14];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [13, 14];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -113,6 +113,9 @@ export const SHARED_EXPIRY_METADATA_VERSION = 14;
 
 /** The settings with which a topic demands a schema. An older leader would not enforce them. */
 export const SCHEMA_DEMANDS_METADATA_VERSION = 14;
+
+/** Data from below this level is migrated to it: see `src/core/metadata/migration.ts`. */
+export const LOWEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[0];
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

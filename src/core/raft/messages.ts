@@ -146,5 +146,7 @@ export type RaftStreamMessage =
       readonly reach?: number;
       /** The voters, once they are stored in the metadata. Default: none. */
       readonly voters?: readonly VoterAddress[];
+      /** The lowest `metadata.version` at which the node works. Absent up to release 0.6.0. */
+      readonly lowestLevel?: number | undefined;
     }
   | RaftMessage;

@@ -28,12 +28,16 @@ export function reportChanges(
   { before, after }: { readonly before: MetadataImage; readonly after: MetadataImage },
   records: readonly MetadataRecord[],
 ): void {
-  if (before.metadataVersion > 0 && records[0]?.type === "feature-level") {
-    const levels = { from: before.metadataVersion, to: records[0].level };
-    ports.logger.info("metadata.version was raised", levels);
-  }
   let leadersCount = 0;
   for (const record of records) {
+    if (record.type === "feature-level" && before.metadataVersion > 0) {
+      const levels = { from: before.metadataVersion, to: record.level };
+      ports.logger.info("metadata.version was raised", levels);
+    }
+    if (record.type === "rename-topic") {
+      const names = { from: before.topics.get(record.topicId)?.name, to: record.name };
+      ports.logger.warn("a topic was renamed, because brokers now use its name", names);
+    }
     if (record.type === "voters") ports.logger.info("the voters were set", { voters: record.ids });
     if (record.type === "client-quota") warnIfUnenforced(ports, record);
     if (record.type !== "partition-change" || record.leader === undefined) continue;

@@ -10,6 +10,7 @@ import { decideLabels, decideProfile } from "../../core/metadata/decide/brokers/
 import { decideFoundCluster } from "../../core/metadata/decide/found-cluster.ts";
 import { decideListedVoters } from "../../core/metadata/decide/voters/change-voters.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import { migrationRecords, needsMigration } from "../../core/metadata/migration.ts";
 import type {
   ControllerDown,
   ControllerUp,
@@ -31,6 +32,7 @@ import type { Ports } from "../../ports/ports.ts";
 import type { ClockExchange, ClusterClock } from "../quorum/cluster-clock.ts";
 import type { LeadershipListener, MetadataLoader } from "../quorum/metadata-loader.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
+import { olderNodesError } from "../quorum/older-nodes.ts";
 import type { LostSessions } from "../quorum/raft-reach.ts";
 import { ActiveTerm } from "./active-term.ts";
 import { AutoRepair } from "./auto-repair.ts";
@@ -186,6 +188,13 @@ export class Controller implements LeadershipListener {
 
   becomeActive(term: Term): void {
     const { clock, logger, random } = this.#ports;
+    const level = this.#loader.image.metadataVersion;
+    // The check at the start misses a node that was out of reach then, and the migration would end it.
+    const refusal = needsMigration(level) && olderNodesError(level, this.#log().hellos());
+    if (refusal) {
+      this.#ports.fatal("the cluster cannot be migrated", refusal);
+      return;
+    }
     const active = new ActiveTerm({
       term,
       sinceMs: clock.monotonicMs(),
@@ -201,6 +210,10 @@ export class Controller implements LeadershipListener {
       const records = decideFoundCluster(clusterId ?? uuidFrom(random.bytes(16)), properties);
       this.#changes.start(active, "found the cluster", records);
     }
+    // Every later decision assumes the migrated level, so the term cannot go on without it.
+    this.#changes.start(active, "migrate the cluster", migrationRecords(active.image), {
+      failed: () => this.#log().resign(),
+    });
     const heartbeats = this.#heartbeats;
     this.#setAside = new SetAsideBrokers(this.#ports, {
       config: this.#config,

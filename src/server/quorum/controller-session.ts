@@ -14,6 +14,7 @@ import type {
   RegisterBroker,
 } from "../../core/metadata/commands.ts";
 import { isAtRest, restingGapMs } from "../../core/metadata/heartbeat-pace.ts";
+import { fullStopError, needsMigration } from "../../core/metadata/migration.ts";
 import { type ErrorCode, OttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, IncarnationId, LogIndex, Term } from "../../core/model/ids.ts";
 import { NONE } from "../../core/model/ids.ts";
@@ -89,6 +90,8 @@ const TRANSIENT_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "LIMIT_EXCEEDED",
   "SHUTTING_DOWN",
 ]);
+/** How releases up to 0.6.0 refuse a broker that does not support their cluster's level. */
+const REFUSED_LEVEL = /metadata\.version .*; (?:the cluster is at|this cluster has) (\d+)$/;
 /** A stopping broker gives up after this many session timeouts without an active controller. */
 const CONTROLLER_ABSENT_SESSIONS = 2;
 
@@ -445,7 +448,8 @@ export class ControllerSession {
       this.#ports.logger.debug("retrying broker registration", { code: error.code });
       return;
     }
-    this.#fatal(error);
+    const level = Number(REFUSED_LEVEL.exec(error.message)?.[1] ?? 0);
+    this.#fatal(needsMigration(level) ? fullStopError(level) : error);
   }
 
   /** A stale current epoch is fatal, because it means that a newer incarnation has registered. */

@@ -5,6 +5,7 @@
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import type { BrokerId, ClusterId, DirectoryId, LogIndex, Term } from "../../core/model/ids.ts";
 import type { RaftNode } from "../../core/raft/messages.ts";
+import type { RaftHello } from "./cluster-formation.ts";
 
 export interface MetadataLog {
   /**
@@ -20,6 +21,8 @@ export interface MetadataLog {
   wantedVoterIds(): readonly BrokerId[];
   /** False if no majority has connected to this leader, or if it will hand over. See `reachOf`. */
   isBestConnected(): boolean;
+  /** What the connected nodes have said about themselves. */
+  hellos(): readonly RaftHello[];
   /** Whether the broker has a Raft stream to this node that it opened after `sinceMs`. */
   hasDialledSince(id: BrokerId, sinceMs: number): boolean;
   /** Transfers leadership to the most up-to-date voter, for a controlled shutdown. Best effort. */

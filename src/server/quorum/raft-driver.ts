@@ -18,6 +18,7 @@ import {
 } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { majorityCount } from "../../core/model/majority.ts";
+import { LOWEST_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import type { HistogramName } from "../../core/model/metrics.ts";
 import { isMuchFaster, STUCK_MS } from "../../core/model/slow-disk.ts";
 import { decodeVoters, includesNode } from "../../core/raft/membership.ts";
@@ -33,7 +34,7 @@ import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import { RaftLog } from "../storage/raft/raft-log.ts";
-import { nextFormationStep } from "./cluster-formation.ts";
+import { nextFormationStep, type RaftHello } from "./cluster-formation.ts";
 import { committedDigest, contradicts } from "./committed-digest.ts";
 import { type DialList, dialListOf, NOBODY } from "./dial-list.ts";
 import { EarlyCampaigns } from "./early-campaigns.ts";
@@ -163,6 +164,7 @@ export class RaftDriver implements MetadataLog {
         recoveries: options.stateMachine.recoveries ?? [],
         committed: committedDigest(this.#raft, ports.codecs.crc32c),
         reach: this.#reach.reach,
+        lowestLevel: LOWEST_METADATA_VERSION,
         ...(this.#dialList.voters.length > 0 && { voters: this.#dialList.voters }),
       }),
       recoveries: () => options.stateMachine.recoveries,
@@ -363,6 +365,10 @@ export class RaftDriver implements MetadataLog {
 
   isBestConnected(): boolean {
     return this.#reach.isBestConnected(this.#raft, this.#ports.clock.monotonicMs());
+  }
+
+  hellos(): readonly RaftHello[] {
+    return this.#peers.hellos();
   }
 
   hasDialledSince(id: BrokerId, sinceMs: number): boolean {

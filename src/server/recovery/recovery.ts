@@ -2,6 +2,7 @@
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { isStrict } from "../../core/metadata/image-configs.ts";
+import { migrated, migratedName } from "../../core/metadata/migration.ts";
 import { isLostBroker, recoveriesOf } from "../../core/metadata/recoveries.ts";
 import { unknownChangesOf } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -62,7 +63,7 @@ export async function planRecovery(
   const wanted = before.image.voters?.ids ?? config.voters.map(({ id }) => id);
   const voters = [...before.voters.map(({ id }) => id), ...wanted];
   const nodes = lostNodes(before.image, self, voters, named);
-  const found = await withFoundTopics(ports, config, before.image, stored);
+  const found = await withFoundTopics(ports, config, migrated(before.image), stored);
   const { image, partitions } = recoverImage(withUsableVoters(found.image, config), {
     id: uuidFrom(ports.random.bytes(16)),
     self,
@@ -143,13 +144,15 @@ async function storedReplicas(
   verify: boolean,
 ): Promise<StoredReplica[]> {
   const replicas = new Map<string, StoredReplica>();
-  for (const { path, directoryId } of await dataDirectories(ports, config)) {
+  for (const { path, directoryId, version } of await dataDirectories(ports, config)) {
     const listed = await listStoredReplicas(ports, { path, directoryId });
     const isReadable = listed.some((replica) => replica.damage === undefined);
     const damage = verify && isReadable ? await findDamage(ports, path) : undefined;
     for (const replica of listed) {
       const key = partitionKey(replica.topicId, replica.partition);
-      replicas.set(key, mergeCopies(replicas.get(key), { damage: damage?.get(key), ...replica }));
+      const topic = migratedName(replica.topic, version);
+      const copy = { damage: damage?.get(key), ...replica, topic };
+      replicas.set(key, mergeCopies(replicas.get(key), copy));
     }
   }
   return [...replicas.values()];

@@ -28,7 +28,8 @@ export async function runningVoters(
   return [...first, ...(await hellosAt(ports, named))];
 }
 
-async function hellosAt(
+/** Leaves out the addresses at which no node answers. */
+export async function hellosAt(
   ports: Ports,
   addresses: readonly PeerAddress[],
 ): Promise<readonly RaftHello[]> {

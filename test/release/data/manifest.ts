@@ -2,15 +2,16 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import type { Admin, ConfigResource } from "../../../src/client/index.ts";
+import { LOWEST_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";
+import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
+import { MixedCluster } from "../mixed-cluster.ts";
+import { isIn, readPartitions, type StoredMessage } from "../read-partition.ts";
 import {
   JOBS_METADATA_VERSION,
   PLACEMENT_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
-} from "../../../src/core/model/metadata-version.ts";
-import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
-import { MixedCluster } from "../mixed-cluster.ts";
-import { isIn, readPartitions, type StoredMessage } from "../read-partition.ts";
+} from "./levels.ts";
 import { REMINDERS_TOPIC } from "./schedules.ts";
 import type { ProducerIdentity } from "./sequenced-producer.ts";
 import { OPEN_TOPIC } from "./transactions.ts";
@@ -75,6 +76,12 @@ export interface Contents {
   readonly topics: Readonly<Record<string, TopicContents>>;
   /** By group id, then by `topic-partition`. */
   readonly groups: Readonly<Record<string, GroupContents>>;
+}
+
+/** What the current build must show of stored contents. A migration changes only the level. */
+export function onceOpened(contents: Contents): Contents {
+  const metadataVersion = Math.max(contents.metadataVersion, LOWEST_METADATA_VERSION);
+  return { ...contents, metadataVersion };
 }
 
 type Settings = Readonly<Record<string, string>>;

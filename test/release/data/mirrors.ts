@@ -3,14 +3,11 @@ import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import {
-  MIRRORS_METADATA_VERSION,
-  STANDBY_METADATA_VERSION,
-} from "../../../src/core/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { archive, extract } from "./archive.ts";
+import { MIRRORS_METADATA_VERSION, STANDBY_METADATA_VERSION } from "./levels.ts";
 import { BROKER_SETTINGS } from "./manifest.ts";
 
 const SIDES = ["source", "standby"] as const;

@@ -5,21 +5,7 @@ import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import {
-  BEGINNINGS_METADATA_VERSION,
-  CONSUMER_GROUPS_METADATA_VERSION,
-  DEAD_LETTERS_METADATA_VERSION,
-  JOBS_METADATA_VERSION,
-  MANUAL_DENIES_METADATA_VERSION,
-  OPERATIONS_METADATA_VERSION,
-  REMOTE_STORAGE_METADATA_VERSION,
-  SCHEDULES_METADATA_VERSION,
-  SECURITY_METADATA_VERSION,
-  SHARE_GROUPS_METADATA_VERSION,
-  TOPIC_LIMITS_METADATA_VERSION,
-  TRANSACTIONS_METADATA_VERSION,
-  VOTERS_METADATA_VERSION,
-} from "../../../src/core/model/metadata-version.ts";
+import { needsMigration } from "../../../src/core/metadata/migration.ts";
 import { Target } from "../../../src/resources/target.ts";
 import { type FixtureSet, loadBuild, REPOSITORY } from "../builds.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
@@ -39,12 +25,29 @@ import {
 } from "./groups.ts";
 import { INVOICES, invoice, invoiceQueue } from "./jobs.ts";
 import {
+  BEGINNINGS_METADATA_VERSION,
+  CONSUMER_GROUPS_METADATA_VERSION,
+  DEAD_LETTERS_METADATA_VERSION,
+  JOBS_METADATA_VERSION,
+  MANUAL_DENIES_METADATA_VERSION,
+  OPERATIONS_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
+  SCHEDULES_METADATA_VERSION,
+  SECURITY_METADATA_VERSION,
+  SHARE_GROUPS_METADATA_VERSION,
+  TOPIC_LIMITS_METADATA_VERSION,
+  TRANSACTIONS_METADATA_VERSION,
+  VOTERS_METADATA_VERSION,
+} from "./levels.ts";
+import {
   type Contents,
   clusterFor,
   filesOf,
   type Manifest,
+  onceOpened,
   readContents,
   SHUTDOWNS,
+  type Shutdown,
 } from "./manifest.ts";
 import { JOB } from "./reassignment-job.ts";
 import { fillTieredTopic, TIERED_TOPIC } from "./remote-storage.ts";
@@ -67,8 +70,8 @@ export function testStoredData(sets: readonly FixtureSet[]): void {
   const fixtures = sets.flatMap((set) =>
     SHUTDOWNS.map((shutdown) => [set.version, shutdown, filesOf(set, shutdown)] as const),
   );
-  describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, files) =>
-    testFixture(files),
+  describe.each(fixtures)("the data directory of %s (%s)", (_version, shutdown, files) =>
+    testFixture(files, shutdown),
   );
 }
 
@@ -79,7 +82,7 @@ async function expectSchedules({ bootstrapServers }: MixedCluster): Promise<void
 }
 
 /** The tests share one broker, and run in order. */
-function testFixture(files: ReturnType<typeof filesOf>): void {
+function testFixture(files: ReturnType<typeof filesOf>, shutdown: Shutdown): void {
   const { contents, producer }: Manifest = JSON.parse(readFileSync(files.manifest, "utf8"));
   const hasStore = contents.metadataVersion >= REMOTE_STORAGE_METADATA_VERSION;
   const hasSchedules = contents.metadataVersion >= SCHEDULES_METADATA_VERSION;
@@ -89,12 +92,15 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
     cluster = await clusterFor(contents.metadataVersion);
     extract(files.archive, cluster.dataOf(1));
     if (hasStore) extract(files.store, cluster.store);
-    await cluster.start(1, build, { "http.apis": "records" });
+    // The controller proposes the migration as soon as it is active.
+    if (shutdown === "killed" && needsMigration(contents.metadataVersion))
+      await cluster.startAndKill(1, build, "became the active controller");
+    await cluster.start(1, build);
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   it("has every topic, record, group offset and setting", async () => {
-    expect(await readContents(build, cluster.bootstrapServers)).toEqual(contents);
+    expect(await readContents(build, cluster.bootstrapServers)).toEqual(onceOpened(contents));
   });
 
   if (contents.metadataVersion >= SECURITY_METADATA_VERSION) {
@@ -111,22 +117,16 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
     });
   }
 
-  it("has the topic limit, or refuses one below its level", async () => {
+  it("has the topic limit, if its level had them", async () => {
     await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
     const hasLimits = contents.metadataVersion >= TOPIC_LIMITS_METADATA_VERSION;
     expect(await admin.describeTopicLimits()).toMatchObject(hasLimits ? [LIMIT] : []);
-    if (!hasLimits)
-      await expect(admin.alterTopicLimits([LIMIT])).rejects.toThrow("ottla cluster upgrade");
   });
 
-  it("has the stored voters and the decommissioned machine, or refuses a change below their level", async () => {
+  it("has the stored voters and the decommissioned machine, if its level had them", async () => {
     await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
-    const plan = admin.changeVoters([1], { validateOnly: true });
-    if (contents.metadataVersion < VOTERS_METADATA_VERSION) {
-      await expect(plan).rejects.toThrow("ottla cluster upgrade");
-      return;
-    }
-    expect(await plan).toMatchObject({ from: [1] });
+    expect(await admin.changeVoters([1], { validateOnly: true })).toMatchObject({ from: [1] });
+    if (contents.metadataVersion < VOTERS_METADATA_VERSION) return;
     expect(await admin.describeReassignment()).toMatchObject({ leaving: LEAVING });
   });
 
@@ -218,7 +218,6 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
       expectSchedules(cluster));
 
     it("delivers the job that waited for its retry", async () => {
-      // The SDK's worker needs level 11, and Kafka's requests work at every level.
       const acquired = await withKafka(cluster.kafkaBootstrapServers, (client) =>
         acquireJobs(client, contents.topics[RETRIES]!.id, 100, RETRIES),
       );
@@ -333,20 +332,6 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
       break;
     }
   });
-
-  if (contents.metadataVersion < JOBS_METADATA_VERSION) {
-    it("refuses an Idempotency-Key that its level cannot store", async () => {
-      const response = await fetch(`${cluster.httpUrlOf(1)}/api/v1/topics/plain/records`, {
-        method: "POST",
-        headers: { "content-type": "application/json", "idempotency-key": "k" },
-        body: '{"value":"keyed"}',
-      });
-      expect(response.status).toBe(400);
-      expect(await response.text()).toMatch(
-        /deduplicat.* needs metadata.version .*cluster upgrade/,
-      );
-    });
-  }
 
   it("keeps old and new data through a restart", async () => {
     const { bootstrapServers } = cluster;

@@ -2,6 +2,13 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import type { Admin, NewTopic } from "../../../src/client/index.ts";
+import { eventually } from "../../../tools/support/eventually.ts";
+import type { Build, FixtureSet } from "../builds.ts";
+import { readPartition } from "../read-partition.ts";
+import { archive } from "./archive.ts";
+import { writeBeginnings, writeDefaultLetter } from "./beginnings.ts";
+import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
+import { writeJobs } from "./jobs.ts";
 import {
   BEGINNINGS_METADATA_VERSION,
   CONSUMER_GROUPS_METADATA_VERSION,
@@ -16,14 +23,7 @@ import {
   TOPIC_LIMITS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
   VOTERS_METADATA_VERSION,
-} from "../../../src/core/model/metadata-version.ts";
-import { eventually } from "../../../tools/support/eventually.ts";
-import type { Build, FixtureSet } from "../builds.ts";
-import { readPartition } from "../read-partition.ts";
-import { archive } from "./archive.ts";
-import { writeBeginnings, writeDefaultLetter } from "./beginnings.ts";
-import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
-import { writeJobs } from "./jobs.ts";
+} from "./levels.ts";
 import { clusterFor, filesOf, type Manifest, readContents, type Shutdown } from "./manifest.ts";
 import { writeReassignmentJob } from "./reassignment-job.ts";
 import { writeTieredTopic } from "./remote-storage.ts";

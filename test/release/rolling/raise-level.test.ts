@@ -1,11 +1,11 @@
 /** A cluster of the last release gets the current build, and then the highest level. */
-import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Admin } from "../../../src/client/index.ts";
 import { HIGHEST_METADATA_VERSION as LEVEL } from "../../../src/core/model/metadata-version.ts";
 import { type Build, buildRelease, LAST_RELEASE, loadBuild, REPOSITORY } from "../builds.ts";
+import { snapshot } from "../directory-snapshot.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
 import { runCommand } from "./clients.ts";
@@ -14,19 +14,6 @@ const BROKERS = [1, 2, 3];
 const { formatVersion: OLD_LEVEL, version } = LAST_RELEASE;
 const topic = "orders";
 const partition = { topic, partition: 0 };
-
-/** Leaves out `.lock`, which holds no data. */
-function snapshot(directory: string) {
-  const names = readdirSync(directory, { recursive: true, encoding: "utf8" });
-  return names
-    .filter((name) => !name.startsWith(".lock"))
-    .map((name) => {
-      const path = join(directory, name);
-      const stats = statSync(path);
-      const hash = stats.isFile() && createHash("sha256").update(readFileSync(path)).digest("hex");
-      return { name, hash, mtimeMs: stats.isFile() && stats.mtimeMs };
-    });
-}
 
 // The tests are the steps of one scenario, and run in order.
 describe(`raising the level of a cluster of release ${version}`, () => {

@@ -6,8 +6,8 @@
 import { OttlaError } from "../../model/errors.ts";
 import {
   CLOSED_PEERS_METADATA_VERSION,
+  LOWEST_METADATA_VERSION,
   type MetadataVersionRange,
-  PEER_AUTHENTICATION_METADATA_VERSION,
   SUPPORTED_METADATA_VERSIONS,
 } from "../../model/metadata-version.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
@@ -30,7 +30,7 @@ export function bypassOf(config: SecuritySources): Bypass | undefined {
   if (listener === undefined || listener.tls || isLoopback(listener.host)) return undefined;
   const how = `but any host that reaches listener ${listener.name} can join the cluster and bypass them; set ${INTER_BROKER_TLS_KEY} to required for mutual TLS (in a running cluster, follow docs/security/migration.md), or to off if only brokers can reach that listener`;
   if (authorizerSettingsOf(config)?.mode === "enforce")
-    return { message: `ACLs are enforced, ${how}`, level: PEER_AUTHENTICATION_METADATA_VERSION };
+    return { message: `ACLs are enforced, ${how}`, level: LOWEST_METADATA_VERSION };
   const exposed = config.listeners.filter(
     ({ host, protocol }) => (protocol === "PLAINTEXT" || protocol === "GRPC") && !isLoopback(host),
   );
@@ -49,5 +49,5 @@ export function checkPeerAuthentication(config: SecuritySources, metadataVersion
 /** The levels that a broker registers. They keep the cluster below a level that would stop it. */
 export function supportedLevelsOf(config: SecuritySources): MetadataVersionRange {
   const bypass = bypassOf(config);
-  return bypass ? [SUPPORTED_METADATA_VERSIONS[0], bypass.level - 1] : SUPPORTED_METADATA_VERSIONS;
+  return bypass ? [LOWEST_METADATA_VERSION, bypass.level - 1] : SUPPORTED_METADATA_VERSIONS;
 }

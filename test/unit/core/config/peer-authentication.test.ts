@@ -33,9 +33,9 @@ it.each([
     "process.roles": "broker",
     "controller.quorum.voters": "1@other:2",
   },
-])("allows ACLs with an open internal listener only below level 8: %j", (settings) => {
+])("refuses ACLs with an open internal listener at every level: %j", (settings) => {
   expect(() => parse(settings)).toThrow(/^inter.broker.tls is missing: ACLs are enforced/);
-  expect(supportedLevelsOf(parse(settings, 7))).toEqual([1, 7]);
+  expect(() => parse(settings, 13)).toThrow(/^inter.broker.tls is missing: ACLs are enforced/);
 });
 
 it.each([

@@ -9,8 +9,10 @@ import type {
   ControllerRequests,
   RegisterBroker,
 } from "../../../../src/core/metadata/commands.ts";
+import { decideFoundCluster } from "../../../../src/core/metadata/decide/found-cluster.ts";
 import { type MetadataImage, topicByName } from "../../../../src/core/metadata/image.ts";
 import { checkImage } from "../../../../src/core/metadata/invariants.ts";
+import { encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
 import type { PartitionState } from "../../../../src/core/metadata/records.ts";
 import type {
   ControllerDown,
@@ -24,6 +26,7 @@ import {
 import type { PeerStream } from "../../../../src/ports/peer-network.ts";
 import { Controller } from "../../../../src/server/controller/controller.ts";
 import { ClusterClock } from "../../../../src/server/quorum/cluster-clock.ts";
+import type { RaftHello } from "../../../../src/server/quorum/cluster-formation.ts";
 import { MetadataLoader } from "../../../../src/server/quorum/metadata-loader.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { FakeMetadataLog } from "../../../support/fake-metadata-log.ts";
@@ -251,6 +254,33 @@ describe("the first controller of a cluster", () => {
     log.lead();
     await settle();
     expect(loader.image.clusterId).toBe(clusterId);
+  });
+});
+
+describe("a controller that finds a level below the lowest", () => {
+  const hello = { type: "hello", node: { id: 2, directoryId: "d" } } as RaftHello;
+
+  beforeEach(async () => {
+    const records = decideFoundCluster("cluster", new Map()).map((record) =>
+      record.type === "feature-level" ? { ...record, level: 7 } : record,
+    );
+    loader.load({ index: 0, term: 0, bytes: encodeRecords(records) });
+  });
+
+  it("migrates it before the first registration", async () => {
+    log.peers = [{ ...hello, lowestLevel: 13 }];
+    log.lead();
+    await new PlayedBroker(1).join();
+    expect(loader.image.metadataVersion).toBe(13);
+  });
+
+  it("stops without a change while a node of an older release is connected", async () => {
+    const fatal = vi.spyOn(memory.ports, "fatal").mockImplementation(() => undefined as never);
+    log.peers = [hello];
+    log.lead();
+    await settle();
+    expect(fatal.mock.calls).toMatchObject([[expect.any(String), { code: "FULL_STOP_REQUIRED" }]]);
+    expect([controller.active, loader.image.metadataVersion]).toEqual([false, 7]);
   });
 });
 

@@ -4,6 +4,7 @@ import { utf8 } from "../../../../core/base/bytes.ts";
 import { recordsToImage } from "../../../../core/metadata/delta.ts";
 import type { MetadataImage, TopicImage } from "../../../../core/metadata/image.ts";
 import { configResource } from "../../../../core/metadata/image-configs.ts";
+import { migrated } from "../../../../core/metadata/migration.ts";
 import { decodeRecords } from "../../../../core/metadata/record-codec.ts";
 import { recoveriesOf } from "../../../../core/metadata/recoveries.ts";
 import {
@@ -56,7 +57,10 @@ export function pointOf({ inheritedSettings, metadata, partitions }: PointConten
     ofTopic[backup.partition] = backup;
     backups.set(backup.topicId, ofTopic);
   }
-  return { image: recordsToImage(decodeRecords(utf8(metadata)), 0, 0), backups, inheritedSettings };
+  const stored = recordsToImage(decodeRecords(utf8(metadata)), 0, 0);
+  // The point keeps its own level, which stands in for that of a lost summary.
+  const image = { ...migrated(stored), metadataVersion: stored.metadataVersion };
+  return { image, backups, inheritedSettings };
 }
 
 export function planTopic({ image, backups }: Point, topic: TopicImage): PlannedTopic {

@@ -1,0 +1,90 @@
+/**
+ * Brings the metadata of an older release to the lowest level at which brokers work. No record of a
+ * partition and no stored object is rewritten, because the readers of all old formats remain.
+ */
+import { OttlaError } from "../model/errors.ts";
+import { SCHEDULED_TOPIC, TRANSACTION_STATE_TOPIC } from "../model/internal-topics.ts";
+import { LOWEST_METADATA_VERSION } from "../model/metadata-version.ts";
+import { dormantRecord } from "./decide/topics/tiering-checks.ts";
+import { MetadataDelta } from "./delta.ts";
+import type { MetadataImage } from "./image.ts";
+import { configResource } from "./image-configs.ts";
+import type { MetadataRecord } from "./records.ts";
+import { asksForTiering } from "./remote-settings.ts";
+
+/** Below this level, `remote.storage.enable=true` was stored and had no effect. */
+const TIERING_LEVEL = 9;
+/** The level that reserved each name. Below it, a topic with that name is a user's. */
+const RESERVING_LEVELS: ReadonlyMap<string, number> = new Map([
+  [TRANSACTION_STATE_TOPIC, 2],
+  [SCHEDULED_TOPIC, 10],
+]);
+
+/** Level 0 belongs to a cluster that has not been founded yet. */
+export function needsMigration(level: number): boolean {
+  return level > 0 && level < LOWEST_METADATA_VERSION;
+}
+
+/** The level comes last. If the log ends before it, the next controller decides the rest. */
+export function migrationRecords(image: MetadataImage): readonly MetadataRecord[] {
+  if (!needsMigration(image.metadataVersion)) return [];
+  return [
+    ...dormantMarks(image),
+    ...[...RESERVING_LEVELS.keys()].flatMap((name) => renaming(image, name)),
+    { type: "feature-level", name: "metadata.version", level: LOWEST_METADATA_VERSION },
+  ];
+}
+
+/** For metadata that is read without a controller, as in a recovery or a restore. */
+export function migrated(image: MetadataImage): MetadataImage {
+  if (!needsMigration(image.metadataVersion)) return image;
+  const delta = new MetadataDelta(image);
+  delta.replayAll(migrationRecords(image));
+  return delta.apply(image.index, image.term);
+}
+
+/** The name that a topic from this level has after the migration, unless another topic has it. */
+export function migratedName(name: string, level: number): string {
+  return level < (RESERVING_LEVELS.get(name) ?? 0) ? `${name}-renamed` : name;
+}
+
+/** `evidence` says how this node knows that the cluster still runs an older release. */
+export function fullStopError(
+  level: number,
+  evidence: string = "its controller runs an older release",
+): OttlaError {
+  return new OttlaError(
+    "FULL_STOP_REQUIRED",
+    `the cluster is at metadata.version ${level}, and ${evidence}; this release can join a running cluster only from level ${LOWEST_METADATA_VERSION}`,
+    { field: "metadata.version" },
+  );
+}
+
+/** Without the mark, a setting that did nothing would begin to drop local records. */
+function dormantMarks({ configs, metadataVersion, topicIds }: MetadataImage): MetadataRecord[] {
+  if (metadataVersion >= TIERING_LEVEL) return [];
+  return [...topicIds.keys()]
+    .filter((name) => asksForTiering(configs.get(configResource("topic", name))))
+    .map((name) => dormantRecord(name, true));
+}
+
+/**
+ * Brokers would take a user's topic with a reserved name for their own state. The ACLs that name it
+ * move too: the topic would otherwise lose its protection, and its users would get rights on that state.
+ */
+function renaming(image: MetadataImage, old: string): MetadataRecord[] {
+  const topicId = image.topicIds.get(old);
+  const stem = migratedName(old, image.metadataVersion);
+  if (topicId === undefined || stem === old) return [];
+  let name = stem;
+  for (let count = 2; image.topicIds.has(name); count++) name = `${stem}-${count}`;
+  const acls = [...image.acls.values()].filter(
+    ({ patternType, resourceName, resourceType }) =>
+      resourceType === "topic" && patternType === "literal" && resourceName === old,
+  );
+  return [
+    ...acls.map((acl): MetadataRecord => ({ type: "acl", ...acl, resourceName: name })),
+    ...acls.map((acl): MetadataRecord => ({ type: "remove-acl", ...acl })),
+    { type: "rename-topic", topicId, name },
+  ];
+}

@@ -1,10 +1,10 @@
 /** Evaluates cron expressions. The answer depends only on the arguments and on Node's time zone data. */
 export interface Calendar {
   /**
-   * For a new schedule: throws INVALID_RECORD if the expression or the zone is ambiguous, or the zone is known to be outdated. Returns the
-   * expression in a form that brokers of every release can read.
+   * For a new schedule: throws INVALID_RECORD if the expression or the zone is ambiguous,
+   * or the zone is known to be outdated.
    */
-  check(cron: string, timeZone: string): string;
+  check(cron: string, timeZone: string): void;
   /** Whether the time zone data may be wrong about the zone. */
   isOutdated(timeZone: string, nowMs: number): boolean;
   /**

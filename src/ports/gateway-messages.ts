@@ -12,7 +12,7 @@ export interface GatewayOpen extends Identity {
   readonly method: string;
   readonly clientAddress: string;
   readonly clientId: string;
-  /** The client's protocol and IP address. Both are empty if an older broker opened the call. */
+  /** The client's protocol and IP address. */
   readonly protocol: string;
   readonly host: string;
   /** 0 for a streaming method. */

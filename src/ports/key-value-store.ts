@@ -75,12 +75,6 @@ export interface StoreIndex {
   readonly lastKey: Uint8Array;
   readonly memoryBytes: number;
   iterate(range: { readonly gte: Uint8Array }): EntryIterator;
-  /** @deprecated Never called. It remains because the types of release 0.3.0 expose it. */
-  locate?(
-    keys: { readonly after: Uint8Array; readonly lt: Uint8Array },
-    maxBytes: number,
-    isWanted: (key: Uint8Array) => boolean,
-  ): { readonly path: string; readonly at: number; readonly length: number } | undefined;
 }
 
 export interface KeyValueStore {

@@ -9,8 +9,8 @@ import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { systemTimers } from "../../src/adapters/system/system-timers.ts";
 import type { TopicConfig } from "../../src/core/config/topic-config.ts";
-import { JOURNAL_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
 import type { Ports } from "../../src/ports/ports.ts";
+import { JOURNAL_FORMAT } from "../../src/server/storage/directory/formats.ts";
 import type { PartitionLog, ReplicaName } from "../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../src/server/storage/manager/level-logs.ts";
 import { RaftLog } from "../../src/server/storage/raft/raft-log.ts";
@@ -136,7 +136,7 @@ describe("replica states that are not whole", () => {
 
   test("do not get the journal deleted", async () => {
     const first = await start("data");
-    await first.raiseFormat(JOURNAL_METADATA_VERSION);
+    await first.raiseFormat(JOURNAL_FORMAT);
     await write(await first.open(REPLICA, TOPIC_CONFIG), 3);
     await first.open({ ...REPLICA, partition: 1 }, TOPIC_CONFIG);
     crash();

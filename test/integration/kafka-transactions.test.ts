@@ -209,7 +209,7 @@ it("advertises its features, and no supported level 0 before version 4", async (
   const name = "transaction.version";
   const levels = [
     { name: "metadata.version", minVersion: 33, maxVersion: 33 },
-    { name: "ottla.metadata.version", minVersion: 1, maxVersion: HIGHEST_METADATA_VERSION },
+    { name: "ottla.metadata.version", minVersion: 13, maxVersion: HIGHEST_METADATA_VERSION },
   ];
   expect(await at(1).ask("ApiVersions", 4, request)).toMatchObject({
     supportedFeatures: [

@@ -165,7 +165,7 @@ function run(seed: number): number {
       logStart += random.below(6);
       for (let offset = 0; offset < logStart; offset++) removed.add(offset);
     } else {
-      window = windowOver(log(), settings, window.stored(true), { monotonicMs: nowMs, wallMs: 0 });
+      window = windowOver(log(), settings, window.stored(), { monotonicMs: nowMs, wallMs: 0 });
       for (const [, record] of locked()) {
         if (record.lock?.owner === WORKER) record.lock = lockOf(WORKER);
         else Object.assign(record, { lock: undefined, count: record.count - 1 });

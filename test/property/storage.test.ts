@@ -3,10 +3,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Offset } from "../../src/core/model/ids.ts";
-import { RUNS_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
 import { type Batch, lastOffset } from "../../src/core/record/batch.ts";
 import { LeaderEpochs } from "../../src/core/replica/leader-epochs.ts";
 import { type ProducerState, ProducerStates } from "../../src/core/replica/producer-states.ts";
+import { RUNS_FORMAT } from "../../src/server/storage/directory/formats.ts";
 import type { PartitionLog, ReplicaName } from "../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../src/server/storage/manager/level-logs.ts";
 import { verifyDirectory } from "../../src/server/storage/verify/verify.ts";
@@ -220,7 +220,7 @@ class Life {
       journalMaxBytes: 0,
     });
     // The first life writes single batches, so that later ones mix them with runs.
-    if (isRestart) await this.logs.raiseFormat(RUNS_METADATA_VERSION);
+    if (isRestart) await this.logs.raiseFormat(RUNS_FORMAT);
     const report = await this.logs.recover();
     expect(report.damaged).toEqual([]);
     expect(this.logs.lostReplicas).toEqual([]);

@@ -8,9 +8,9 @@ export const NEXT_LEVEL = HIGHEST_METADATA_VERSION + 1;
 
 /** In that release, deleting a topic is the feature that needs the new level. */
 const PATCHES = [
-  /(?<=SUPPORTED_METADATA_VERSIONS = \[\d+, )\d+/,
-  /(?<="remove-topic": \{\s*version: 1,\s*since: )\d+/,
-];
+  [/(?<=SUPPORTED_METADATA_VERSIONS = \[\d+, )\d+/, `${NEXT_LEVEL}`],
+  [/(?<="remove-topic": \{\s*version: 1,)/, ` since: ${NEXT_LEVEL},`],
+] as const;
 
 export function buildNextRelease(directory: string): string {
   cpSync(join(PACKAGE_ROOT, "dist"), join(directory, "dist"), {
@@ -23,11 +23,11 @@ export function buildNextRelease(directory: string): string {
   }
   const parts = join(directory, "dist/cli/parts");
   const files = readdirSync(parts).map((name) => join(parts, name));
-  for (const pattern of PATCHES) {
+  for (const [pattern, text] of PATCHES) {
     const found = files.filter((file) => pattern.test(readFileSync(file, "utf8")));
     if (found.length === 0) throw new Error(`the built command has no ${pattern}`);
     for (const file of found) {
-      writeFileSync(file, readFileSync(file, "utf8").replace(pattern, `${NEXT_LEVEL}`));
+      writeFileSync(file, readFileSync(file, "utf8").replace(pattern, text));
     }
   }
   return directory;

@@ -92,8 +92,7 @@ ${listOf([...topics, ...groups, ...brokers].flatMap(({ name, supported }) => (su
 
 Ottla accepts such a value and logs a warning. A number then acts as the nearest listed one, and an unknown replica
 selector as \`LeaderSelector\`. For example, with \`max.message.bytes=50000000\` a topic takes batches of up to 15 MiB, and
-refuses larger ones with \`MESSAGE_TOO_LARGE\`. A description shows the value as you set it. Outside a broker's
-properties, such a value needs [\`metadata.version\` 13](upgrading.md#format-versions).
+refuses larger ones with \`MESSAGE_TOO_LARGE\`. A description shows the value as you set it.
 
 Unlike Kafka, Ottla refuses 0 or less for \`broker.heartbeat.interval.ms\`, \`replica.lag.time.max.ms\` and
 \`request.timeout.ms\`, and a \`broker.session.timeout.ms\` below two heartbeat intervals. A cluster could not work with them.

@@ -37,7 +37,6 @@ export const cronerCalendar: Calendar = {
   check(cron, timeZone) {
     checkZoneName(timeZone);
     checkDays(cron);
-    return inCronerSyntax(cron);
   },
 
   isOutdated,

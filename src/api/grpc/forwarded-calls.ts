@@ -25,7 +25,7 @@ import type { Ports } from "../../ports/ports.ts";
 import type { ProbedReplica, ReplicaProbe } from "../../ports/replica-probe.ts";
 import type { BrokerAccess, CallerApi } from "../../server/access/caller-api.ts";
 import { AnswerMemory } from "../../server/operations/answer-memory.ts";
-import { anonymousCaller, type Caller } from "../../server/operations/caller.ts";
+import type { Caller } from "../../server/operations/caller.ts";
 import { BidiStream } from "./calls/bidi-stream.ts";
 import { decoder } from "./calls/decoder.ts";
 import { type Status, statusOf } from "./calls/status.ts";
@@ -241,11 +241,9 @@ class ForwardedCall extends EventEmitter {
 }
 
 function callerOf(open: GatewayOpen, listenerName: string): Caller {
-  const { clientAddress, clientId } = open;
+  const { clientAddress, clientId, host } = open;
   const protocol =
     open.protocol === "grpc" || open.protocol === "internal" ? open.protocol : "http";
-  // An older broker sends only the address, which has no port there.
-  const host = open.host || anonymousCaller(listenerName, clientAddress).host;
   return { ...identityOf(open), protocol, listenerName, clientAddress, host, clientId };
 }
 

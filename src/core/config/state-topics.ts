@@ -7,8 +7,8 @@ import { isInternalTopic, SCHEDULED_TOPIC } from "../model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../model/schemas-topic.ts";
 import type { ConfigSources } from "./values.ts";
 
-export function isStateTopic(name: string, metadataVersion: number): boolean {
-  return name === SCHEMAS_TOPIC || isInternalTopic(name, metadataVersion);
+export function isStateTopic(name: string): boolean {
+  return name === SCHEMAS_TOPIC || isInternalTopic(name);
 }
 
 const COORDINATOR_DEFAULTS = [
@@ -22,12 +22,8 @@ const COORDINATOR_DEFAULTS = [
  * Replaces the brokers' settings for the topics that every failover replays. A topic's own settings
  * still win. Mirrors read the other state topics, and need time to see their tombstones.
  */
-export function withCoordinatorDefaults(
-  name: string,
-  metadataVersion: number,
-  sources: ConfigSources,
-): ConfigSources {
-  if (!isInternalTopic(name, metadataVersion) || name === SCHEDULED_TOPIC) return sources;
+export function withCoordinatorDefaults(name: string, sources: ConfigSources): ConfigSources {
+  if (!isInternalTopic(name) || name === SCHEDULED_TOPIC) return sources;
   const broker = new Map([...(sources.broker ?? []), ...COORDINATOR_DEFAULTS]);
   return { ...sources, broker };
 }

@@ -66,7 +66,7 @@ export interface QuorumDescription {
   readonly commitIndex: LogIndex;
   readonly voters: readonly QuorumMember[];
   readonly observers: readonly QuorumMember[];
-  /** The voters that the cluster should have. This and the next two are absent up to 0.5.0. */
+  /** The voters that the cluster should have. */
   readonly wantedVoterIds?: readonly BrokerId[];
   /** Those of them that do not answer, or do not vote yet. */
   readonly missingVoterIds?: readonly BrokerId[];

@@ -79,7 +79,7 @@ export function risksOfPartitions(
   const topic = topicByName(image, name);
   if (topic === undefined || partitionsCount <= topic.partitions.length) return [];
   // The controller refuses that, with or without a confirmation.
-  if (isInternalTopic(name, image.metadataVersion)) return [];
+  if (isInternalTopic(name)) return [];
   const { value } = resolveConfig("topic", "cleanup.policy", topicSources(image, name, properties));
   return splitList(value ?? "").includes("compact") ? [{ topic, movesKeys: true }] : [];
 }

@@ -18,7 +18,6 @@ import {
   HIGHEST_METADATA_VERSION,
   LOSS_EPOCHS_METADATA_VERSION,
   newerReleaseError,
-  STANDBY_METADATA_VERSION,
 } from "../model/metadata-version.ts";
 import type { UncopiedEntry } from "../model/uncopied.ts";
 import type { Backups } from "./backups.ts";
@@ -53,6 +52,8 @@ import type { StoredVoters } from "./voters.ts";
 
 /** A broker that misses more deletions keeps the logs of the earlier ones, and warns. */
 const DELETED_TOPICS_COUNT = 10_000;
+/** Snapshots from below this level list no deletions, and a replay of the log must give the same image. */
+const DELETED_TOPICS_LEVEL = 12;
 
 export class MetadataDelta {
   readonly base: MetadataImage;
@@ -351,7 +352,7 @@ export class MetadataDelta {
     this.#topicIds.change().delete(topic.name);
     this.#changedPartitions.delete(topicId);
     this.#deletedTopics.add(topicId);
-    if (this.#metadataVersion >= STANDBY_METADATA_VERSION) {
+    if (this.#metadataVersion >= DELETED_TOPICS_LEVEL) {
       this.#deletedTopicIds ??= [...(this.base.deletedTopicIds ?? [])];
       this.#deletedTopicIds.push(topicId);
     }

@@ -22,21 +22,13 @@ export type Settings = ReadonlyMap<string, string>;
 const LISTED_VIOLATIONS_COUNT = 2_000;
 
 /** The brokers need these topics, so no limit or quota may keep them from being created. */
-export function isBrokersTopic(
-  { metadataVersion }: Pick<MetadataImage, "metadataVersion">,
-  name: string,
-): boolean {
-  return (
-    name === SCHEMAS_TOPIC || isDefaultLetterTopic(name) || isInternalTopic(name, metadataVersion)
-  );
+export function isBrokersTopic(name: string): boolean {
+  return name === SCHEMAS_TOPIC || isDefaultLetterTopic(name) || isInternalTopic(name);
 }
 
-export function limitsOf(
-  image: Pick<MetadataImage, "metadataVersion" | "topicLimits">,
-  name: string,
-): TopicLimit[] {
+export function limitsOf(image: Pick<MetadataImage, "topicLimits">, name: string): TopicLimit[] {
   const limits: TopicLimit[] = [];
-  if (image.topicLimits.size === 0 || isBrokersTopic(image, name)) return limits;
+  if (image.topicLimits.size === 0 || isBrokersTopic(name)) return limits;
   for (let length = name.length; length >= 0; length--) {
     const limit = image.topicLimits.get(name.slice(0, length));
     if (limit !== undefined) limits.push(limit);
@@ -69,7 +61,7 @@ export function longestRetention(
 
 /** Ordered by prefix. */
 export const describeTopicLimits = derived(
-  ["topics", "topicLimits", "configs", "brokers", "metadataVersion"],
+  ["topics", "topicLimits", "configs", "brokers"],
   (image, properties: Settings): readonly TopicLimitDescription[] => {
     type Usage = {
       partitionsCount: number;

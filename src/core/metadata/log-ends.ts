@@ -12,7 +12,6 @@ import {
   type TopicId,
   type TopicPartition,
 } from "../model/ids.ts";
-import { LOG_REPORTS_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { MetadataImage } from "./image.ts";
 import type { MetadataRecord, PartitionState } from "./records.ts";
 
@@ -32,12 +31,6 @@ export interface Awaited {
   readonly needed: ReadonlySet<BrokerId>;
   /** Leaders that a reporting broker would succeed. They may have died in the same outage. */
   readonly leaders: ReadonlySet<BrokerId>;
-}
-
-/** False for a broker of an older release, for which a wait would never end. */
-export function reportsLogEnds(image: MetadataImage, id: BrokerId): boolean {
-  const [, highest = 0] = image.brokers.get(id)?.features ?? [];
-  return highest >= LOG_REPORTS_METADATA_VERSION;
 }
 
 export class LogEnds {

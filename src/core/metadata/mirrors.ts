@@ -80,7 +80,7 @@ export interface TopicMirrorRecord {
   readonly type: "topic-mirror";
   readonly topicId: TopicId;
   readonly mark: StoredMark;
-  /** Replaces the topic's. It needs level 12. */
+  /** Replaces the topic's. */
   readonly rewind?: Rewind;
 }
 
@@ -100,7 +100,7 @@ export interface MirrorsSwitchedRecord {
   readonly type: "mirrors-switched";
   readonly isWritable: boolean;
   readonly isFailover?: boolean;
-  /** Rewinds the mirrors that have a cut. It needs level 12. */
+  /** Rewinds the mirrors that have a cut. */
   readonly toCut?: boolean;
   readonly atMs: number;
   readonly topicIds: readonly TopicId[];
@@ -290,11 +290,10 @@ export interface DescribedMirror extends MirrorMark {
   readonly followsCuts?: boolean;
   /** The time of the newest whole cut, or of the one to which the topic failed over. */
   readonly cutMs?: number;
-  /** Keys that are set here because they are defaults of the source. Absent unless `hasOrigins`. */
+  /** Keys that are set here because they are defaults of the source. */
   readonly inherited?: readonly string[] | undefined;
-  /** What is set on the topic and does not follow the source. Absent unless `hasOrigins`. */
+  /** What is set on the topic and does not follow the source. */
   readonly ownSettings?: Readonly<Record<string, string>> | undefined;
-  /** Absent before release 0.5.0. */
   readonly replicationFactor?: number | undefined;
 }
 
@@ -339,7 +338,7 @@ export interface MirrorRequests extends CutRequests {
       readonly clusterId: ClusterId;
       readonly nowMs: number;
       readonly mirrors: readonly DescribedMirror[];
-      /** The cluster stores origins and `uncopied`, as it does from `metadata.version` 12. */
+      /** Always true. The copier of release 0.6.0 uses origins and `uncopied` only if it is. */
       readonly hasOrigins?: boolean;
       readonly uncopied?: readonly UncopiedEntry[];
       /** `nowMs` may be wrong, and the controller refuses the copiers' reports. */

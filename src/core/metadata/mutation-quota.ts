@@ -6,7 +6,7 @@ export function isMutation(name: ControllerRequestName): boolean {
   return name === "create-topics" || name === "create-partitions" || name === "delete-topics";
 }
 
-/** The request's field `client`. A controller of release 0.4.0 ignores it. */
+/** The request's field `client`. */
 export interface MutationClient extends QuotaClient {
   /** Above its quota, a strict client is refused. Any other client is served, and then has to wait. */
   readonly isStrict: boolean;

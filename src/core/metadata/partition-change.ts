@@ -23,7 +23,7 @@
 import { type BrokerId, NONE, type PartitionIndex, type TopicId } from "../model/ids.ts";
 import type { MetadataImage, TopicImage } from "./image.ts";
 import { configuredMinIsr, effectiveMinIsr, isUncleanAllowed } from "./image-configs.ts";
-import { LogEnds, reportsLogEnds } from "./log-ends.ts";
+import { LogEnds } from "./log-ends.ts";
 import type { MetadataRecord, PartitionChangeRecord, PartitionState } from "./records.ts";
 
 export interface PartitionGoal {
@@ -323,13 +323,8 @@ export function changePartitions(
       }
       const at = { topicId: topic.id, partition };
       const pending = unclean ? logEnds.pending(at, state, isUnfenced) : [];
-      // The setting puts availability first, so it does not wait for a broker that cannot report. Such
-      // a broker ranks above those that have reported an empty log.
-      const isCompared = unclean && !pending.some((id) => reportsLogEnds(image, id));
-      const ranked = [
-        ...logEnds.ranked(topic.id, partition, state),
-        ...(isCompared ? pending : []),
-      ];
+      const isCompared = unclean && pending.length === 0;
+      const ranked = logEnds.ranked(topic.id, partition, state);
       const change = changePartition(
         topic.id,
         partition,

@@ -9,19 +9,9 @@ import { assert } from "../base/assert.ts";
 import { text, utf8 } from "../base/bytes.ts";
 import {
   BEGINNINGS_METADATA_VERSION,
-  CONSUMER_GROUPS_METADATA_VERSION,
   type FeatureLevel,
   LOSS_EPOCHS_METADATA_VERSION,
-  MANUAL_DENIES_METADATA_VERSION,
-  MIRRORS_METADATA_VERSION,
-  OPERATIONS_METADATA_VERSION,
-  PLACEMENT_METADATA_VERSION,
-  REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
-  SECURITY_METADATA_VERSION,
-  STANDBY_METADATA_VERSION,
-  TOPIC_LIMITS_METADATA_VERSION,
-  VOTERS_METADATA_VERSION,
 } from "../model/metadata-version.ts";
 import { TOPIC_LIMIT_RULES } from "../model/topic-limits.ts";
 import type { MetadataRecord } from "./records.ts";
@@ -34,21 +24,17 @@ type FieldsOf<Type extends RecordType> = Exclude<
 
 interface Layout<Type extends RecordType> {
   readonly version: number;
-  /** The `metadata.version` that a cluster needs before it may write this record. */
-  readonly since: number;
+  /** The `metadata.version` that a cluster needs before it may write this record. Default: any. */
+  readonly since?: number;
   readonly required: readonly FieldsOf<Type>[];
   readonly optional?: readonly FieldsOf<Type>[];
   /** Optional fields that need a higher level than the record. They are written last. */
   readonly later?: { readonly [Field in FieldsOf<Type>]?: FeatureLevel };
 }
 
-const LATER_BROKER_FIELDS = {
-  machine: { level: PLACEMENT_METADATA_VERSION, feature: "a machine" },
-  profile: { level: VOTERS_METADATA_VERSION, feature: "a profile" },
-};
-const ORIGIN = { level: STANDBY_METADATA_VERSION, feature: "an origin" };
-const REWIND = { level: STANDBY_METADATA_VERSION, feature: "a rewind" };
 const CREATION_TIME = { level: BEGINNINGS_METADATA_VERSION, feature: "a creation time" };
+
+const BROKER_FIELDS = ["machine", "profile"] as const;
 
 const PARTITION_FIELDS = [
   "replicas",
@@ -72,11 +58,10 @@ const ACL_FIELDS = [
 ] as const;
 
 const LAYOUTS = {
-  "feature-level": { version: 1, since: 1, required: ["name", "level"] },
-  cluster: { version: 1, since: 1, required: ["clusterId"] },
+  "feature-level": { version: 1, required: ["name", "level"] },
+  cluster: { version: 1, required: ["clusterId"] },
   "register-broker": {
     version: 1,
-    since: 1,
     required: [
       "brokerId",
       "brokerEpoch",
@@ -86,59 +71,32 @@ const LAYOUTS = {
       "directories",
       "features",
     ],
-    later: LATER_BROKER_FIELDS,
+    optional: BROKER_FIELDS,
   },
   "broker-change": {
     version: 1,
-    since: 1,
     required: ["brokerId", "brokerEpoch"],
-    optional: ["fenced", "inControlledShutdown"],
-    later: LATER_BROKER_FIELDS,
+    optional: ["fenced", "inControlledShutdown", ...BROKER_FIELDS],
   },
-  "unregister-broker": { version: 1, since: 1, required: ["brokerId"] },
-  voters: { version: 1, since: VOTERS_METADATA_VERSION, required: ["ids", "outdatedLists"] },
-  topic: {
-    version: 1,
-    since: 1,
-    required: ["topicId", "name"],
-    later: { origin: ORIGIN, rewind: REWIND },
-  },
-  "setting-origins": {
-    version: 1,
-    since: STANDBY_METADATA_VERSION,
-    required: ["topicId", "inherited", "local"],
-  },
-  uncopied: { version: 1, since: STANDBY_METADATA_VERSION, required: ["entries", "cleared"] },
-  "topic-restoring": {
-    version: 1,
-    since: REMOTE_STORAGE_METADATA_VERSION,
-    required: ["topicId", "source"],
-  },
-  "restore-finished": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["topicId"] },
-  "topic-mirror": {
-    version: 1,
-    since: MIRRORS_METADATA_VERSION,
-    required: ["topicId", "mark"],
-    later: { rewind: REWIND },
-  },
-  "mirror-progress": {
-    version: 1,
-    since: MIRRORS_METADATA_VERSION,
-    required: ["reportedMs", "problem", "topics"],
-  },
+  "unregister-broker": { version: 1, required: ["brokerId"] },
+  voters: { version: 1, required: ["ids", "outdatedLists"] },
+  topic: { version: 1, required: ["topicId", "name"], optional: ["origin", "rewind"] },
+  "setting-origins": { version: 1, required: ["topicId", "inherited", "local"] },
+  uncopied: { version: 1, required: ["entries", "cleared"] },
+  "topic-restoring": { version: 1, required: ["topicId", "source"] },
+  "restore-finished": { version: 1, required: ["topicId"] },
+  "topic-mirror": { version: 1, required: ["topicId", "mark"], optional: ["rewind"] },
+  "mirror-progress": { version: 1, required: ["reportedMs", "problem", "topics"] },
   "mirrors-switched": {
     version: 1,
-    since: MIRRORS_METADATA_VERSION,
     required: ["isWritable", "atMs", "topicIds"],
-    optional: ["isFailover"],
-    later: { toCut: { level: STANDBY_METADATA_VERSION, feature: "a cut" } },
+    optional: ["isFailover", "toCut"],
   },
-  "mirror-cuts": { version: 1, since: STANDBY_METADATA_VERSION, required: ["topics"] },
-  "remove-topic": { version: 1, since: 1, required: ["topicId"] },
-  "rename-topic": { version: 1, since: 1, required: ["topicId", "name"] },
+  "mirror-cuts": { version: 1, required: ["topics"] },
+  "remove-topic": { version: 1, required: ["topicId"] },
+  "rename-topic": { version: 1, required: ["topicId", "name"] },
   partition: {
     version: 1,
-    since: 1,
     required: ["topicId", "partition", ...PARTITION_FIELDS, "leaderEpoch", "partitionEpoch"],
     optional: ["failed", "lastKnownLeaderLost"],
     later: {
@@ -148,22 +106,19 @@ const LAYOUTS = {
   },
   "partition-change": {
     version: 1,
-    since: 1,
     required: ["topicId", "partition"],
     optional: [...PARTITION_FIELDS, "failed", "lastKnownLeaderLost", "unclean"],
   },
-  config: { version: 1, since: 1, required: ["resource", "name", "key", "value"] },
-  "producer-ids": { version: 1, since: 1, required: ["brokerId", "brokerEpoch", "nextProducerId"] },
+  config: { version: 1, required: ["resource", "name", "key", "value"] },
+  "producer-ids": { version: 1, required: ["brokerId", "brokerEpoch", "nextProducerId"] },
   counters: {
     version: 1,
-    since: 1,
     required: ["lastBrokerEpoch", "uncleanElectionsCount"],
     optional: ["deletedTopicIds"],
     later: { lastCreatedMs: CREATION_TIME },
   },
   "remote-log": {
     version: 1,
-    since: REMOTE_STORAGE_METADATA_VERSION,
     required: [
       "topicId",
       "partition",
@@ -177,41 +132,18 @@ const LAYOUTS = {
     ],
     optional: ["markers"],
   },
-  "remote-tokens": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["tokens"] },
+  "remote-tokens": { version: 1, required: ["tokens"] },
   backups: {
     version: 1,
-    since: REMOTE_STORAGE_METADATA_VERSION,
     required: ["running", "last", "failure", "lastCompleteMs", "firstStartedMs"],
   },
-  acl: {
-    version: 1,
-    since: SECURITY_METADATA_VERSION,
-    required: ACL_FIELDS,
-    later: {
-      origin: ORIGIN,
-      isManual: { level: MANUAL_DENIES_METADATA_VERSION, feature: "the mark on a Deny" },
-    },
-  },
-  "remove-acl": { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
-  "scram-credential": {
-    version: 1,
-    since: SECURITY_METADATA_VERSION,
-    required: ["user", "mechanism", "credential"],
-  },
-  "client-quota": {
-    version: 1,
-    since: SECURITY_METADATA_VERSION,
-    required: ["entity", "key", "value"],
-  },
-  "topic-limit": {
-    version: 1,
-    since: TOPIC_LIMITS_METADATA_VERSION,
-    required: ["prefix"],
-    optional: TOPIC_LIMIT_RULES,
-  },
+  acl: { version: 1, required: ACL_FIELDS, optional: ["origin", "isManual"] },
+  "remove-acl": { version: 1, required: ACL_FIELDS },
+  "scram-credential": { version: 1, required: ["user", "mechanism", "credential"] },
+  "client-quota": { version: 1, required: ["entity", "key", "value"] },
+  "topic-limit": { version: 1, required: ["prefix"], optional: TOPIC_LIMIT_RULES },
   "reassignment-job": {
     version: 1,
-    since: OPERATIONS_METADATA_VERSION,
     required: [
       "id",
       "kind",
@@ -228,13 +160,10 @@ const LAYOUTS = {
       "waiting",
       "moving",
     ],
-    later: {
-      leaving: { level: VOTERS_METADATA_VERSION, feature: "the decommission of a machine" },
-    },
+    optional: ["leaving"],
   },
   "reassignment-job-change": {
     version: 1,
-    since: OPERATIONS_METADATA_VERSION,
     required: [],
     optional: [
       "started",
@@ -270,11 +199,8 @@ export function checkRecordLevels(records: readonly MetadataRecord[], current: n
   let level = current;
   for (const record of records) {
     if (record.type === "feature-level") level = record.level;
-    // An older release would store a group's settings without knowing what they are.
-    const isGroups = record.type === "config" && record.resource === "group";
-    const since = isGroups ? CONSUMER_GROUPS_METADATA_VERSION : LAYOUTS[record.type].since;
+    const { later, since = 0 } = layoutOf(record.type);
     if (level < since) requireMetadataVersion(level, since, `a ${record.type} record`);
-    const { later } = layoutOf(record.type);
     if (later === undefined) continue;
     for (const [field, { feature, level: needed }] of Object.entries(later)) {
       if (fieldsOf(record)[field] !== undefined) requireMetadataVersion(level, needed, feature);
@@ -376,6 +302,7 @@ function fieldsOf(record: MetadataRecord): Readonly<Record<string, unknown>> {
 
 function layoutOf(type: RecordType): {
   readonly version: number;
+  readonly since?: number;
   readonly required: readonly string[];
   readonly optional?: readonly string[];
   readonly later?: Readonly<Record<string, FeatureLevel>>;

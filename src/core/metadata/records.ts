@@ -197,7 +197,6 @@ export interface CountersRecord {
   readonly type: "counters";
   readonly lastBrokerEpoch: BrokerEpoch;
   readonly uncleanElectionsCount: number;
-  /** From level 12. */
   readonly deletedTopicIds?: readonly TopicId[];
   /** From level 14. */
   readonly lastCreatedMs?: number;

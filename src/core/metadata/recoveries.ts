@@ -1,6 +1,6 @@
 /**
  * What `ottla cluster recover` leaves in the metadata. A cluster without a quorum cannot raise its
- * `metadata.version`, so all of it fits the records of level 1.
+ * `metadata.version`, so all of it fits the records of the lowest level.
  */
 
 import type {

@@ -33,7 +33,7 @@ export interface RemoteLog {
   readonly lastEpoch: LeaderEpoch;
   /** The size of the batches in all listed objects. */
   readonly sizeBytes: number;
-  /** From level 11: the markers above `endOffset` of transactions below it, in case the log loses them. */
+  /** The markers above `endOffset` of transactions below it, in case the log loses them. */
   readonly markers?: readonly Marker[] | undefined;
 }
 

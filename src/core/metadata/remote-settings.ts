@@ -11,7 +11,6 @@ import {
 } from "../config/values.ts";
 import type { BrokerId } from "../model/ids.ts";
 import { isInternalTopic } from "../model/internal-topics.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { MetadataImage } from "./image.ts";
 import { configResource, topicSources } from "./image-configs.ts";
 
@@ -77,11 +76,9 @@ export function tieringOf(
   topic: string,
   node: AskingNode,
 ): Tiering | undefined {
-  const { metadataVersion, configs } = image;
-  if (metadataVersion < REMOTE_STORAGE_METADATA_VERSION) return undefined;
-  if (!allowsTiering(node.properties) || isInternalTopic(topic, metadataVersion)) return undefined;
+  if (!allowsTiering(node.properties) || isInternalTopic(topic)) return undefined;
   const sources = {
-    topic: configs.get(configResource("topic", topic)),
+    topic: image.configs.get(configResource("topic", topic)),
     ...brokerSources(image, node),
   };
   if (!asksForTiering(sources.topic) || isDormant(sources.topic) || isCompacted(sources)) {
@@ -97,10 +94,9 @@ export function tieringOf(
 }
 
 /** Whether the store may hold the only copy of the topic's records. It depends on no node's settings. */
-export function isTieredTopic({ configs, metadataVersion }: MetadataImage, topic: string): boolean {
+export function isTieredTopic({ configs }: MetadataImage, topic: string): boolean {
   const overrides = configs.get(configResource("topic", topic));
-  const hasEffect = metadataVersion >= REMOTE_STORAGE_METADATA_VERSION && !isDormant(overrides);
-  return hasEffect && asksForTiering(overrides);
+  return asksForTiering(overrides) && !isDormant(overrides);
 }
 
 /** Tiering is off with `remote.log.delete.on.disable=true`: the log starts at its local start. */

@@ -1,14 +1,6 @@
 /** Every request to the active controller. `commands.ts` derives the types from this table. */
 
-import {
-  type FeatureLevel,
-  MIRRORS_METADATA_VERSION,
-  OPERATIONS_METADATA_VERSION,
-  REMOTE_STORAGE_METADATA_VERSION,
-  SECURITY_METADATA_VERSION,
-  STANDBY_METADATA_VERSION,
-  VOTERS_METADATA_VERSION,
-} from "../model/metadata-version.ts";
+import type { FeatureLevel } from "../model/metadata-version.ts";
 import { ALTER_CONFIGS } from "./decide/alter-configs.ts";
 import {
   decideFinishBackup,
@@ -118,10 +110,6 @@ type AnyEntry = Omit<RequestEntry<unknown, unknown>, "decide"> & {
   readonly decide: (...args: never[]) => Decision<unknown>;
 };
 
-const REMOTE_STORAGE = { level: REMOTE_STORAGE_METADATA_VERSION, feature: "remote storage" };
-const RESTORE = { level: REMOTE_STORAGE_METADATA_VERSION, feature: "a restore" };
-const MIRRORING = { level: MIRRORS_METADATA_VERSION, feature: "mirroring" };
-
 /** The requests whose answer is a decision's reply and nothing else. */
 export const REQUESTS = {
   "alter-partition": { from: "broker", shape: ALTER_PARTITION, decide: decideAlterPartition },
@@ -135,20 +123,17 @@ export const REQUESTS = {
   "commit-remote-logs": {
     from: "broker",
     shape: COMMIT_REMOTE_LOGS,
-    since: REMOTE_STORAGE,
     decide: decideCommitRemoteLogs,
   },
   "rejoin-remote-log": {
     from: "broker",
     shape: REJOIN_REMOTE_LOG,
-    since: REMOTE_STORAGE,
     decide: decideRejoinRemoteLog,
   },
   "add-remote-token": { from: "broker", shape: ADD_REMOTE_TOKEN, decide: decideAddRemoteToken },
   "start-backup": {
     from: "broker",
     shape: START_BACKUP,
-    since: { level: REMOTE_STORAGE_METADATA_VERSION, feature: "a backup" },
     decide: decideStartBackup,
   },
   "finish-backup": { from: "broker", shape: FINISH_BACKUP, decide: decideFinishBackup },
@@ -162,7 +147,6 @@ export const REQUESTS = {
   "change-voters": {
     from: "client",
     shape: CHANGE_VOTERS,
-    since: { level: VOTERS_METADATA_VERSION, feature: "a change of the voters" },
     decide: decideChangeVoters,
   },
   "check-stop": { from: "client", shape: NODE_CHOICE, decide: decideCheckStop },
@@ -176,7 +160,6 @@ export const REQUESTS = {
   "start-reassignment": {
     from: "client",
     shape: START_REASSIGNMENT,
-    since: { level: OPERATIONS_METADATA_VERSION, feature: "a reassignment job" },
     decide: decideStartReassignment,
   },
   "describe-reassignment": { from: "client", shape: is.empty, decide: decideDescribeReassignment },
@@ -190,20 +173,17 @@ export const REQUESTS = {
   "create-acls": {
     from: "client",
     shape: CREATE_ACLS,
-    since: { level: SECURITY_METADATA_VERSION, feature: "an ACL" },
     decide: decideCreateAcls,
   },
   "delete-acls": { from: "client", shape: DELETE_ACLS, decide: decideDeleteAcls },
   "alter-user-scram-credentials": {
     from: "client",
     shape: ALTER_USER_SCRAM_CREDENTIALS,
-    since: { level: SECURITY_METADATA_VERSION, feature: "a SCRAM credential" },
     decide: decideAlterUserScramCredentials,
   },
   "alter-client-quotas": {
     from: "client",
     shape: ALTER_CLIENT_QUOTAS,
-    since: { level: SECURITY_METADATA_VERSION, feature: "a client quota" },
     decide: decideAlterClientQuotas,
   },
   "alter-topic-limits": {
@@ -216,19 +196,16 @@ export const REQUESTS = {
   "describe-restores": {
     from: "client",
     shape: is.empty,
-    since: RESTORE,
     decide: decideDescribeRestores,
   },
   "start-restore": {
     from: "client",
     shape: START_RESTORE,
-    since: RESTORE,
     decide: decideStartRestore,
   },
   "finish-restore": {
     from: "client",
     shape: FINISH_RESTORE,
-    since: RESTORE,
     decide: decideFinishRestore,
   },
   "cancel-restore": { from: "client", shape: CANCEL_RESTORE, decide: decideCancelRestore },
@@ -236,31 +213,26 @@ export const REQUESTS = {
   "describe-mirrors": {
     from: "client",
     shape: DESCRIBE_MIRRORS,
-    since: MIRRORING,
     decide: decideDescribeMirrors,
   },
   "follow-topics": {
     from: "client",
     shape: FOLLOW_TOPICS,
-    since: MIRRORING,
     decide: decideFollowTopics,
   },
   "report-mirrors": {
     from: "client",
     shape: REPORT_MIRRORS,
-    since: MIRRORING,
     decide: decideReportMirrors,
   },
   "change-cuts": {
     from: "client",
     shape: CHANGE_CUTS,
-    since: { level: STANDBY_METADATA_VERSION, feature: "a consistent mirror" },
     decide: decideChangeCuts,
   },
   "switch-mirrors": {
     from: "client",
     shape: SWITCH_MIRRORS,
-    since: MIRRORING,
     decide: decideSwitchMirrors,
   },
 } satisfies Record<string, AnyEntry>;

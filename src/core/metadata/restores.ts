@@ -98,7 +98,6 @@ export interface RestoredConfig {
 export interface RestoredSettings {
   readonly configs: readonly RestoredConfig[];
   readonly quotas: readonly QuotaChange[];
-  /** Absent in a request of release 0.4.0. */
   readonly limits?: readonly TopicLimitAlteration[] | undefined;
   readonly users: readonly UserChange[];
   readonly acls: readonly MarkedAcl[];
@@ -128,7 +127,7 @@ export interface RestoreRequests {
     readonly request: StartRestore;
     readonly reply: {
       readonly topics: readonly StartedTopic[];
-      /** The cluster time. Missing or 0 if it is unconfirmed, and before release 0.5.0. */
+      /** The cluster time. Missing or 0 if it is unconfirmed. */
       readonly nowMs?: number;
     };
   };

@@ -33,26 +33,24 @@ export interface Heartbeat extends ClockStamp, BrokerLabels {
   readonly wantFence: boolean;
   /** True after SIGTERM. The controller moves the leaderships away and then sets `mayShutDown`. */
   readonly wantShutdown: boolean;
-  /** Absent from brokers of 0.2.0 and earlier. */
   readonly disk?: DiskReport | undefined;
   /**
    * For the partitions in which this broker may be elected although it is not in the ISR. A fenced
    * broker sends them only after an unclean start, and then waits for the reports of others.
    */
   readonly logEnds?: readonly LogEnd[] | undefined;
-  /** Absent from brokers of 0.4.0 and earlier, which are never set aside. */
   readonly peers?: PeerReport | undefined;
-  /** Sent while the metadata could store it, and lacks it. */
+  /** Sent while the metadata lacks it. */
   readonly profile?: NodeProfile | undefined;
-  /** The shortest recent round trip to this voter. Absent from brokers of 0.5.0 and earlier. */
+  /** The shortest recent round trip to this voter. */
   readonly roundTripMs?: number | undefined;
-  /** The broker's own `broker.heartbeat.interval.ms`. Absent from brokers of 0.5.0 and earlier. */
+  /** The broker's own `broker.heartbeat.interval.ms`. */
   readonly intervalMs?: number | undefined;
   /** The last list that an active controller sent, for its successor. */
   readonly setAside?: readonly SetAsideBroker[] | undefined;
 }
 
-/** A reading of the sender's clocks. A field is absent or 0 if the sender's release lacks it. */
+/** A reading of the sender's clocks. */
 export interface ClockStamp {
   /** The wall clock of the sender's machine. */
   readonly wallMs?: number | undefined;

@@ -41,7 +41,7 @@ export function retentionLimitIn(message: string): number | undefined {
   return limits.length === 0 ? undefined : Math.min(...limits.map(([, ms]) => Number(ms)));
 }
 
-/** The producer whose open transaction causes UNSTABLE_OFFSET_COMMIT. Brokers name it since 0.2.0. */
+/** The producer whose open transaction causes UNSTABLE_OFFSET_COMMIT. */
 export function pendingProducerIdIn(message: string): number | undefined {
   const id = /of producer (\d+) /.exec(message)?.[1];
   return id === undefined ? undefined : Number(id);

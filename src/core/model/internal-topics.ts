@@ -3,7 +3,6 @@
  * produce to it or delete its records. Its partition count is fixed, because a coordinator finds a
  * key's partition by hashing.
  */
-import { SCHEDULES_METADATA_VERSION, TRANSACTIONS_METADATA_VERSION } from "./metadata-version.ts";
 
 export const OFFSETS_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
@@ -44,22 +43,14 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
   },
 ];
 
-/** Returns undefined for an ordinary topic. Below the level that reserves a name, users may have it. */
-export function internalTopic(name: string, metadataVersion: number): InternalTopic | undefined {
-  if (name === TRANSACTION_STATE_TOPIC && metadataVersion < TRANSACTIONS_METADATA_VERSION) {
-    return undefined;
-  }
-  if (name === SCHEDULED_TOPIC && metadataVersion < SCHEDULES_METADATA_VERSION) return undefined;
+/** Returns undefined for an ordinary topic. */
+export function internalTopic(name: string): InternalTopic | undefined {
   for (const topic of INTERNAL_TOPICS) if (topic.name === name) return topic;
   return undefined;
 }
 
-export function isInternalTopic(name: string, metadataVersion: number): boolean {
-  return internalTopic(name, metadataVersion) !== undefined;
-}
-
-export function isScheduledTopic(name: string, metadataVersion: number): boolean {
-  return name === SCHEDULED_TOPIC && metadataVersion >= SCHEDULES_METADATA_VERSION;
+export function isInternalTopic(name: string, _level?: number): boolean {
+  return internalTopic(name) !== undefined;
 }
 
 /** Stream processors delete these topics' records as soon as they have processed them. */

@@ -140,7 +140,7 @@ export type RaftStreamMessage =
       readonly observer: boolean;
       /** The ids of the recoveries that the node's log has been through, oldest first. Default: none. */
       readonly recoveries?: readonly string[];
-      /** As of this message. An older release sends none. */
+      /** As of this message. */
       readonly committed?: CommittedDigest;
       /** See `reachOf`. Default 0. Only voters are told of a change. */
       readonly reach?: number;

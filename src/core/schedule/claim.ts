@@ -3,7 +3,6 @@
 import { assert } from "../base/assert.ts";
 import type { TopicConfig } from "../config/topic-config.ts";
 import type { OttlaError } from "../model/errors.ts";
-import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
 import { BatchBuilder } from "../record/records.ts";
 import { receiptsOfClaim } from "./receipts.ts";
 import type { PendingRecord } from "./records.ts";
@@ -64,11 +63,10 @@ export function draftClaim(records: readonly PendingRecord[], options: ClaimOpti
 /** Counted from now, so times that were missed during an outage fire once. */
 function nextOccurrence(
   { content, timing }: PendingRecord,
-  { calendar, metadataVersion, nowMs }: ClaimOptions,
+  { calendar, nowMs }: ClaimOptions,
 ): Uint8Array | null {
   const { cron, timeZone = "UTC" } = timing;
   const dueMs = cron === undefined ? undefined : calendar.next(cron, timeZone, nowMs);
   if (dueMs === undefined) return null;
-  const ranMs = metadataVersion >= JOBS_METADATA_VERSION ? nowMs : undefined;
-  return pack({ ...timing, lane: sharedLane(timing.lane), dueMs, ranMs }, content);
+  return pack({ ...timing, lane: sharedLane(timing.lane), dueMs, ranMs: nowMs }, content);
 }

@@ -5,13 +5,13 @@ import { isFinished, type Range } from "./ranges.ts";
 type Draft = { -readonly [Key in keyof StoredRange]: StoredRange[Key] };
 
 /**
- * A locked range is stored as it was before the lock. `withLocks` adds suspicions, and the locks of
+ * A locked range is stored as it was before the lock, with its suspicion, and with the locks of
  * workers. Other members do not take their locks to a new leader.
  */
-export function storedRanges(all: readonly Range[], withLocks: boolean): StoredRange[] {
+export function storedRanges(all: readonly Range[]): StoredRange[] {
   const ranges: Draft[] = [];
   for (const range of all) {
-    const one = storedRange(range, withLocks);
+    const one = storedRange(range);
     if (isUndelivered(one)) continue;
     const previous = ranges.at(-1);
     if (previous !== undefined && joins(previous, one)) previous.lastOffset = one.lastOffset;
@@ -20,7 +20,7 @@ export function storedRanges(all: readonly Range[], withLocks: boolean): StoredR
   return ranges;
 }
 
-function storedRange(range: Range, withLocks: boolean): Draft {
+function storedRange(range: Range): Draft {
   const { first: firstOffset, last: lastOffset, state } = range;
   const isLocked = state === "acquired";
   const one: Draft = {
@@ -31,7 +31,7 @@ function storedRange(range: Range, withLocks: boolean): Draft {
   };
   if (state === "archiving") one.reason = range.reason;
   if (state === "delayed") one.delay = range.delay;
-  if (!withLocks || one.state !== "available") return one;
+  if (one.state !== "available") return one;
   if (range.suspicion !== SUSPICION.none) one.suspicion = range.suspicion;
   if (range.unsettledCount > 0) one.unsettledCount = range.unsettledCount;
   if (isLocked && range.isWorker) one.lock = { owner: range.owner, isStarted: range.isStarted };

@@ -185,8 +185,8 @@ export class ShareWindow {
     this.#version++;
   }
 
-  stored(withLocks = false): SharePartitionState {
-    return { startOffset: this.#ranges.start, ranges: storedRanges(this.#ranges.all, withLocks) };
+  stored(): SharePartitionState {
+    return { startOffset: this.#ranges.start, ranges: storedRanges(this.#ranges.all) };
   }
 
   /** About how many records below `endOffset` could be acquired, by an empty `claim` if one is given. */

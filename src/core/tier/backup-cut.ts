@@ -15,7 +15,6 @@ import {
   SCHEDULED_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from "../model/internal-topics.ts";
-import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
 import { SCHEMAS_TOPIC } from "../model/schemas-topic.ts";
 import type { CommitsReport, LedPartition } from "./backup-messages.ts";
 import type { PartitionBackup } from "./restore-point.ts";
@@ -209,7 +208,7 @@ export function incompleteTopics(
   problems: readonly CutProblem[],
   snapshot: MetadataImage,
 ): TopicId[] | undefined {
-  if (problems.length === 0 || snapshot.metadataVersion < JOBS_METADATA_VERSION) return undefined;
+  if (problems.length === 0) return undefined;
   const coordinators = snapshot.topicIds.get(TRANSACTION_STATE_TOPIC);
   const ids = problems.flatMap(({ topicId }) => topicId ?? []).filter((id) => id !== coordinators);
   return ids.length === problems.length ? [...new Set(ids)] : undefined;

@@ -41,11 +41,10 @@ export interface PartitionEnd extends TopicPartition {
 export type CaptureResult = PartitionBackup | ItemError | null;
 
 export interface BackupCalls {
-  /** Release 0.3.0 answers with INVALID_REQUEST. */
   readonly defaults: { readonly request: null; readonly reply: { readonly topic: TopicDefaults } };
   /**
    * Keeps the records on the disk until they are uploaded, and returns the log start offsets. Null
-   * for a partition that the broker does not lead. Release 0.3.0 answers with INVALID_REQUEST.
+   * for a partition that the broker does not lead.
    */
   readonly pin: {
     readonly request: readonly TopicPartition[];
@@ -59,7 +58,7 @@ export interface BackupCalls {
     readonly request: readonly LedPartition[];
     readonly reply: readonly (Offset | null)[];
   };
-  /** As `watermarks`, with the last stable offsets. It needs level 12. */
+  /** As `watermarks`, with the last stable offsets. */
   readonly "stable-ends": {
     readonly request: readonly LedPartition[];
     readonly reply: readonly (readonly [end: Offset, stable: Offset] | null)[];

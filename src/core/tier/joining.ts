@@ -3,7 +3,6 @@
 import type { RemoteLog } from "../metadata/remote-logs.ts";
 import { NONE, type Offset } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
-import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { Marker } from "../record/markers.ts";
 import { type EpochStart, LeaderEpochs } from "../replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../replica/producer-states.ts";
@@ -102,12 +101,9 @@ export function openTransactionsOf(markers: readonly Marker[], end: Offset): Pro
   }));
 }
 
-/** The field of a commit that keeps these markers, if the cluster's level allows it. */
-export function markersToCommit(
-  markers: readonly Marker[],
-  metadataVersion: number,
-): Pick<RemoteLog, "markers"> {
-  return markers.length > 0 && metadataVersion >= JOBS_METADATA_VERSION ? { markers } : {};
+/** The field of a commit that keeps these markers. */
+export function markersToCommit(markers: readonly Marker[]): Pick<RemoteLog, "markers"> {
+  return markers.length > 0 ? { markers } : {};
 }
 
 /** Only the open transactions, without the epochs and sequences that would fence another producer. */

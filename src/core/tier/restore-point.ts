@@ -18,7 +18,7 @@ export interface PointContents {
    * default. Undefined if a broker of release 0.3.0 took part, or no leader answered.
    */
   readonly inheritedSettings?: Readonly<Record<TopicId, TopicDefaults>> | undefined;
-  /** From level 11: set if the point is incomplete only in these topics, and holds the others whole. */
+  /** Set if the point is incomplete only in these topics, and holds the others whole. */
   readonly incompleteTopics?: readonly TopicId[] | undefined;
 }
 

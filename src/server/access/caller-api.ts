@@ -14,7 +14,6 @@ import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, TopicId } from "../../core/model/ids.ts";
 import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
-import { TOKEN_GROUPS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import type { LoginFacts } from "../../core/model/principals.ts";
 import {
   type AclFilter,
@@ -208,11 +207,10 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
 
   whoAmI(): CallerDescription {
     const options = this.#guard?.authorizer?.options;
-    const hasLevel = this.image().metadataVersion >= TOKEN_GROUPS_METADATA_VERSION;
     return {
       ...identityOf(this.caller),
       isSuperUser: options !== undefined && isListed(this.caller, options.superUsers),
-      groupsEnabled: hasLevel && options?.hasGroupsClaim === true,
+      groupsEnabled: options?.hasGroupsClaim === true,
       host: this.caller.host,
       aclsEnforced: options?.mode === "enforce",
     };

@@ -14,7 +14,6 @@ import { unconfirmedControllerClock } from "../../core/metadata/decide/decision.
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type Term, uuidFrom } from "../../core/model/ids.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { isBackupDue } from "../../core/tier/backup-schedule.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -88,7 +87,7 @@ export class BackupJob {
 
   #tick(): void {
     const image = this.#options.image();
-    if (!this.#isActive() || image.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) return;
+    if (!this.#isActive() || image.metadataVersion === 0) return;
     this.onMetadata();
     const { clock } = this.#ports;
     if (clock.isUnconfirmed) return;

@@ -4,10 +4,6 @@ import { type BackupSettings, type Backups, backupsOf } from "../../core/metadat
 import type { SourceCut, TakeCut } from "../../core/metadata/mirror-cuts.ts";
 import { brokerSources, remoteSettingsOf } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import {
-  REMOTE_STORAGE_METADATA_VERSION,
-  requireMetadataVersion,
-} from "../../core/model/metadata-version.ts";
 import type { BackupCall, BackupDown } from "../../core/tier/backup-messages.ts";
 import { isBackupLate } from "../../core/tier/backup-schedule.ts";
 import { topicDefaults } from "../../core/tier/inherited-settings.ts";
@@ -105,13 +101,8 @@ export class BrokerBackups implements BackupApi {
   }
 
   async startBackup(id: string, timeoutMs: number): Promise<BackupStatus> {
-    const { barrier, lifecycle } = this.#options;
-    const level = (): number => lifecycle.loader.image.metadataVersion;
+    const { lifecycle } = this.#options;
     this.#tiering();
-    // An older controller would not know the request. This broker may lag behind an upgrade.
-    if (level() < REMOTE_STORAGE_METADATA_VERSION && (await barrier.pass())) {
-      requireMetadataVersion(level(), REMOTE_STORAGE_METADATA_VERSION, "a backup");
-    }
     return this.#statusOf(await lifecycle.session.request("start-backup", { id }, timeoutMs));
   }
 

@@ -129,7 +129,6 @@ async function readDefaults(
   const unanswered: CutProblem[] = [];
   for (const [id, reply] of await Promise.all(calls)) {
     if (!("code" in reply)) defaults.set(id, reply.topic);
-    else if (reply.code === "INVALID_REQUEST") return { defaults: new Map(), unanswered: [] };
     else unanswered.push({ kind: "unavailable", text: `broker ${id} did not report its settings` });
   }
   return { defaults, unanswered };
@@ -143,11 +142,9 @@ async function pinRecords(
   const calls = callsByLeader(led).map(async ([leader, some]) => {
     const asked = some.map(({ partition, topicId }) => ({ topicId, partition }));
     const reply = await cluster.ask(leader, "pin", asked);
-    // Backups must go on during an upgrade, so a leader of release 0.3.0 may upload from any offset.
-    const isOld = "code" in reply && reply.code === "INVALID_REQUEST";
     const offsets = "code" in reply ? [] : reply;
     return some.map(({ partition, topicId }, index) => {
-      const start = isOld ? Number.POSITIVE_INFINITY : (offsets[index] ?? 0);
+      const start = offsets[index] ?? 0;
       return [partitionKey(topicId, partition), start] as const;
     });
   });

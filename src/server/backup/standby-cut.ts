@@ -2,10 +2,6 @@
 import type { SourceCut, TakeCut } from "../../core/metadata/mirror-cuts.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
-  requireMetadataVersion,
-  STANDBY_METADATA_VERSION,
-} from "../../core/model/metadata-version.ts";
-import {
   describeProblems,
   holdMsOf,
   offlinePartitions,
@@ -22,7 +18,6 @@ export async function takeStandbyCut(
   { attempt, excluded }: TakeCut,
 ): Promise<SourceCut[]> {
   const before = cluster.image();
-  requireMetadataVersion(before.metadataVersion, STANDBY_METADATA_VERSION, "a consistent mirror");
   // An attempt that cannot succeed delays no commit.
   const offline = offlinePartitions(before, excluded).map(offlineProblem);
   if (offline.length > 0) throw noCut(describeProblems(offline));

@@ -21,11 +21,7 @@ import { isMutation } from "../../core/metadata/mutation-quota.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../core/model/ids.ts";
-import {
-  isInternalTopic,
-  isScheduledTopic,
-  SCHEDULED_TOPIC,
-} from "../../core/model/internal-topics.ts";
+import { isInternalTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { TopicRules } from "../../core/record/record-rules.ts";
 import type { MirrorAppend, MirrorAppended } from "../../core/replica/mirror-messages.ts";
@@ -254,7 +250,6 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     this.#transactions = new TransactionCoordinator(ports, {
       self,
       image,
-      isCurrent,
       config: transactionsConfig(config.properties),
       groups,
       topics: this.#topics,
@@ -270,7 +265,6 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     this.#shares = brokerShares(ports, {
       config,
       image,
-      isCurrent,
       partitions: this.#partitions,
       traffic: this.#traffic,
       store: this.#shareGroups.links,
@@ -437,15 +431,14 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
 
   #produceNow(one: ProduceOne): Promise<ProduceResult> {
     if (one.topic === SCHEMAS_TOPIC) return this.schemaLog.produce(one);
-    if (isScheduledTopic(one.topic, this.#partitions.metadataVersion))
-      return this.#schedules.produce(one);
+    if (one.topic === SCHEDULED_TOPIC) return this.#schedules.produce(one);
     return this.#produceService.produce(one);
   }
 
   /** Undefined for an internal topic, whose owner decides what it accepts. */
   topicRules(topic: string): TopicRules | undefined {
     const image = this.image();
-    if (isInternalTopic(topic, image.metadataVersion)) return undefined;
+    if (isInternalTopic(topic)) return undefined;
     return this.#produceService.topicRules(this.#lifecycle.configs.topic(image, topic));
   }
 
@@ -542,7 +535,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
   }
 
   describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {
-    return this.#lifecycle.configs.describe(resources, this.#lifecycle.hasCurrentMetadata);
+    return this.#lifecycle.configs.describe(resources);
   }
 
   describeProducers(

@@ -13,9 +13,8 @@ export interface DiskComparison {
 export function compareDisks(pendingMs: number, others: readonly Heartbeat[]): DiskComparison {
   const faster = new Set<BrokerId>();
   let isCompared = others.length === 0;
-  for (const { brokerId, disk, wantFence } of others) {
-    // A broker of 0.2.0 says only whether it is stuck itself.
-    const slowestMs = disk === undefined && !wantFence ? 0 : disk?.slowestMs;
+  for (const { brokerId, disk } of others) {
+    const slowestMs = disk?.slowestMs;
     if (slowestMs === undefined) continue;
     isCompared = true;
     if (isMuchFaster(slowestMs, pendingMs)) faster.add(brokerId);

@@ -21,10 +21,6 @@ import type { LogEnd } from "../../core/metadata/log-ends.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
-import {
-  OPERATIONS_METADATA_VERSION,
-  VOTERS_METADATA_VERSION,
-} from "../../core/model/metadata-version.ts";
 import type { SetAsideBroker } from "../../core/model/set-aside.ts";
 import { STUCK_MS } from "../../core/model/slow-disk.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
@@ -211,7 +207,6 @@ export class Lifecycle {
       logs,
       tier: new RemoteReader(ports, {
         config,
-        logs,
         image: () => loader.image,
         catchUp: () => this.barrier.pass(),
       }),
@@ -344,9 +339,6 @@ export class Lifecycle {
     const { image } = this.loader;
     const own = image.brokers.get(this.config.nodeId);
     if (image.clusterId === undefined) return "the cluster has not formed yet";
-    if (this.#waitsForUpgrade()) {
-      return `process.roles=controller needs metadata.version ${OPERATIONS_METADATA_VERSION}: run ottla cluster upgrade`;
-    }
     if (own?.incarnationId !== this.incarnationId)
       return this.session.clockProblem || "the broker is not registered yet";
     if (!this.#replicasStarted) return "replicas are being opened";
@@ -398,15 +390,7 @@ export class Lifecycle {
   }
 
   #lacksProfile(): boolean {
-    const { brokers, metadataVersion } = this.loader.image;
-    const isMissing = this.hasCurrentMetadata && !brokers.get(this.config.nodeId)?.profile;
-    return isMissing && metadataVersion >= VOTERS_METADATA_VERSION;
-  }
-
-  /** An older controller would place replicas on a controller-only node, so it must not register. */
-  #waitsForUpgrade(): boolean {
-    const isTooOld = this.loader.image.metadataVersion < OPERATIONS_METADATA_VERSION;
-    return isTooOld && hasOnlyRole(this.config.properties, "controller");
+    return this.hasCurrentMetadata && !this.loader.image.brokers.get(this.config.nodeId)?.profile;
   }
 
   /**
@@ -461,7 +445,7 @@ export class Lifecycle {
   }
 
   #maybeStartSession(): void {
-    if (!this.#isSessionDue || this.#waitsForUpgrade()) return;
+    if (!this.#isSessionDue) return;
     const areVotersStored = this.loader.image.voters !== undefined;
     const address = ownAddressState(this.config, this.#discovery, areVotersStored);
     if (address === "pending") return;

@@ -13,7 +13,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from "../../core/model/ids.ts";
-import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import type { Timers } from "../../ports/clock.ts";
 import { LeaderReplica } from "../replication/leader-replica.ts";
 import type { ReadableReplica } from "../replication/readable-replica.ts";
@@ -91,8 +91,7 @@ export class Partitions {
 
   /** `__scheduled` holds records for all topics, so no consumer may read it. */
   readRefusal(topic: string): ItemError | undefined {
-    if (topic !== SCHEDULED_TOPIC || !isScheduledTopic(topic, this.metadataVersion))
-      return undefined;
+    if (topic !== SCHEDULED_TOPIC) return undefined;
     const message = `topic ${topic} cannot be read; \`ottla schedule list\` shows what is pending`;
     return { code: "TOPIC_AUTHORIZATION_FAILED", message };
   }

@@ -9,7 +9,6 @@ import { type MetadataImage, type TopicImage, topicByName } from "../../core/met
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
   internalTopic,
-  isScheduledTopic,
   OFFSETS_TOPIC,
   SCHEDULED_TOPIC,
   TRANSACTION_STATE_TOPIC,
@@ -69,7 +68,7 @@ export class Topics {
     // So would `__scheduled` below its level. From that level on, the setting does not apply to it.
     const mayCreate = (name: string): boolean =>
       name === SCHEDULED_TOPIC
-        ? allowAutoCreate && isScheduledTopic(name, image().metadataVersion)
+        ? allowAutoCreate && name === SCHEDULED_TOPIC
         : allowAutoCreate && autoCreate && name !== TRANSACTION_STATE_TOPIC;
     if (allowAutoCreate && autoCreate) {
       // What is too long to be a name could make the request too large; it is refused by itself.
@@ -175,7 +174,7 @@ export class Topics {
     const { clock, logger } = this.#ports;
     if (clock.monotonicMs() < this.#nextWarningMs) return;
     this.#nextWarningMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
-    const internal = internalTopic(topic, this.#options.image().metadataVersion);
+    const internal = internalTopic(topic);
     const key = internal?.replicationFactorKey ?? "default.replication.factor";
     const action =
       code === "INVALID_REPLICATION_FACTOR"

@@ -117,8 +117,8 @@ export class ClusterClock implements Clock {
       }),
       receive: (from, { wallMs = 0, sentMs = 0, echoMs = 0 }) => {
         if (from === this.#self) return;
-        this.#confirm(wallMs);
         if (wallMs === 0) return;
+        this.#confirm(wallMs);
         // The node read its clock between the echoed message and now. A delay widens the range, so
         // messages that waited during a pause do not turn the time back.
         const nowMs = this.monotonicMs();
@@ -135,10 +135,9 @@ export class ClusterClock implements Clock {
     };
   }
 
-  /** An older release sends no time, and must not hold up retention during an upgrade. */
   #confirm(otherMs: number): void {
     if (this.#confirmWithinMs === undefined) return;
-    if (otherMs !== 0 && Math.abs(otherMs - this.wallMs()) > this.#confirmWithinMs) return;
+    if (Math.abs(otherMs - this.wallMs()) > this.#confirmWithinMs) return;
     this.#confirmWithinMs = undefined;
     this.#logger.info("another node has connected, and expiry and schedules resume");
   }

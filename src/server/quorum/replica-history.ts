@@ -6,7 +6,6 @@
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import type { MetadataRecord } from "../../core/metadata/records.ts";
 import { type BrokerId, partitionKey, type TopicPartition } from "../../core/model/ids.ts";
-import { STANDBY_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 
 export class ReplicaHistory {
   readonly #self: BrokerId;
@@ -30,7 +29,6 @@ export class ReplicaHistory {
    * So a partition that it lacks counts as dropped only if it lists the topic as deleted.
    */
   onSnapshot(before: MetadataImage, after: MetadataImage): void {
-    if (before.metadataVersion < STANDBY_METADATA_VERSION) return;
     const deleted = new Set(after.deletedTopicIds);
     for (const { topicId, partition } of this.#onDisk()) {
       if (deleted.has(topicId) || !before.topics.has(topicId)) continue;

@@ -4,7 +4,6 @@ import { DORMANT_TIERING } from "../../core/config/values.ts";
 import { MetadataDelta } from "../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { isTieredTopic } from "../../core/metadata/remote-settings.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { type CatalogTopic, longerRetention } from "../../core/tier/catalog.ts";
 import type { ReplicaName } from "../storage/log-api.ts";
 import { freeName, withUnknownReplicas } from "./unknown-replicas.ts";
@@ -22,9 +21,6 @@ export function withCatalogTopics(
   before: MetadataImage,
   { topics, tokens, replicas, config }: Sources,
 ): { readonly image: MetadataImage; readonly changes: readonly string[] } {
-  if (before.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) {
-    return { image: withUnknownReplicas(before, replicas, config), changes: [] };
-  }
   const changes: string[] = [];
   const listed = new Map(topics.map((topic) => [topic.topicId, topic]));
   const others = replicas.filter(({ topicId }) => !listed.has(topicId));

@@ -42,7 +42,7 @@ export function withUnknownReplicas(
     const known = image.topics.get(topicId);
     let partitionsCount = last + 1;
     if (known === undefined) {
-      if (names.has(topic) && isInternalTopic(topic, image.metadataVersion)) continue;
+      if (names.has(topic) && isInternalTopic(topic)) continue;
       const name = names.has(topic) ? freeName(topic, taken) : topic;
       taken.add(name);
       names.add(name);

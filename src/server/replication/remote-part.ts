@@ -17,11 +17,6 @@ export interface RemoteTier {
   readonly isVerified: boolean;
   settings(): RemoteSettings;
   open(name: ReplicaName, replica: RemotePartOwner): RemotePart;
-  /**
-   * Raises `meta.json`. An older release would take the local start for the log start, so this
-   * precedes every local deletion.
-   */
-  markDirectories(): Promise<void>;
   close(): void;
 }
 

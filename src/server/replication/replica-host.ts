@@ -563,7 +563,7 @@ export class ReplicaHost {
 
   #writeLostMarkers(leader: LeaderReplica): void {
     const { endOffset: offset, markers } = this.#tier.committed() ?? {};
-    // Below level 11, only the footer has them.
+    // After a commit of release 0.3.0, only the footer has them.
     const lost = markers === undefined ? this.#restartedAt : { offset, markers };
     if (lost?.offset === undefined) return;
     // An older leader may have gone on without them.
@@ -698,8 +698,8 @@ export class ReplicaHost {
   #raiseLogStart(offset: Offset): void {
     const log = this.#log;
     if (log === undefined || this.#raisingStart !== undefined) return;
-    this.#raisingStart = this.#tier
-      .raiseLogStart(log, offset)
+    this.#raisingStart = log
+      .raiseLogStart(offset)
       .catch((thrown: unknown) => {
         const { code, message } = toOttlaError(thrown);
         this.#ports.logger.warn("failed to advance the log start offset", { code, message });

@@ -113,21 +113,13 @@ export class ReplicaTier implements TieredRecords {
     if (committed === undefined) return undefined;
     const { endOffset } = committed;
     const from = this.#owner.tier.settings().followerStartsAtTieredEnd ? endOffset : offset;
-    const point = offset <= endOffset ? this.remote().restartPoint(from) : undefined;
-    return (await Promise.all([point, this.#owner.tier.markDirectories()]))[0];
-  }
-
-  /** Follows the leader's local start. */
-  raiseLogStart(log: PartitionLog, offset: Offset): Promise<void> {
-    if (this.committed() === undefined) return log.raiseLogStart(offset);
-    return this.#owner.tier.markDirectories().then(() => log.raiseLogStart(offset));
+    return offset <= endOffset ? await this.remote().restartPoint(from) : undefined;
   }
 
   /** Asks the store up to which offset `applyRetention` may delete. 0 if the log has nothing to gain. */
   async confirm(log: PartitionLog, leads: boolean): Promise<Offset> {
     const committed = this.committed();
     if (committed === undefined || committed.manifest === null) return 0;
-    await this.#owner.tier.markDirectories();
     if (log.logStartOffset < committed.endOffset) {
       return this.#owner.tier.isVerified ? await this.remote().confirm() : 0;
     }

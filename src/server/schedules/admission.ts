@@ -14,10 +14,6 @@ import { partitionOfDeduplication } from "../../core/model/deduplication.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { isInternalTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
-import {
-  JOBS_METADATA_VERSION,
-  requireMetadataVersion,
-} from "../../core/model/metadata-version.ts";
 import { partitionOfSchedule } from "../../core/model/schedules.ts";
 import { type Batch, isTransactional, withRecordsSection } from "../../core/record/batch.ts";
 import { RecordCursor } from "../../core/record/record-cursor.ts";
@@ -196,11 +192,6 @@ export class Admission {
   }
 
   #checkDeduplication({ topic }: ScheduleRequest, { header }: Batch): void {
-    requireMetadataVersion(
-      this.#options.image().metadataVersion,
-      JOBS_METADATA_VERSION,
-      "deduplication",
-    );
     // An abort would take back a record whose duplicates were already acknowledged.
     if (isTransactional(header)) throw refusal("deduplication is not available in a transaction");
     this.#checkHome("deduplication for topic", topic, partitionOfDeduplication);
@@ -223,11 +214,7 @@ export class Admission {
     }
     const denied = this.#options.writeRefusal?.(topic);
     if (denied !== undefined) throw new OttlaError(denied.code, denied.message);
-    if (
-      topic === SCHEMAS_TOPIC ||
-      isDefaultLetterTopic(topic) ||
-      isInternalTopic(topic, this.#options.image().metadataVersion)
-    ) {
+    if (topic === SCHEMAS_TOPIC || isDefaultLetterTopic(topic) || isInternalTopic(topic)) {
       throw refusal(`topic ${topic} is internal, and cannot be the target of a scheduled record`);
     }
   }
@@ -255,7 +242,7 @@ export class Admission {
     target: Target,
     index: number,
   ): Candidate {
-    const { caller, firstSerial, image, now, replica } = this.#options;
+    const { caller, firstSerial, now, replica } = this.#options;
     const { deduplication, headers, topic, when } = request;
     const id = request.id ?? `${this.#idPrefix}${index}`;
     const logKey = recordKey(topic, id);
@@ -281,10 +268,6 @@ export class Admission {
     lanes.set(partition, lane);
     const { cron, dueMs, refusalIfNew, timeZone } = this.#dueOf(when, index);
     const due = when.type === "now" ? ([partition, dueMs] as const) : undefined;
-    if (image().metadataVersion < JOBS_METADATA_VERSION) {
-      const timing = { lane, dueMs, cron, timeZone };
-      return { key: logKey, isNamed, timing, content, due, refusalIfNew };
-    }
     // A record without a time stays in its lane, where no later record of its key can overtake it.
     const byKey =
       (key !== null && request.partition === undefined && when.type !== "now") || undefined;
@@ -310,12 +293,10 @@ export class Admission {
     const { earliestMs, latestMs } = this.#options.now;
     if (when.type === "now") return { dueMs: Math.floor(earliestMs) };
     if (when.type === "at") return { dueMs: when.dueMs };
-    const { timeZone } = when;
-    let { cron } = when;
+    const { cron, timeZone } = when;
     let refusalIfNew: Error | undefined;
     try {
-      const portable = this.#ports.calendar.check(cron, timeZone);
-      if (this.#options.image().metadataVersion < JOBS_METADATA_VERSION) cron = portable;
+      this.#ports.calendar.check(cron, timeZone);
     } catch (thrown) {
       refusalIfNew = refusalOfRecord(index, thrown) as Error;
     }

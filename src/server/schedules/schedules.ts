@@ -6,7 +6,7 @@
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset, type PartitionIndex, partitionKey } from "../../core/model/ids.ts";
-import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { mergeStops, partitionOfSchedule } from "../../core/model/schedules.ts";
 import { laneTarget } from "../../core/schedule/records.ts";
 import { SteadyClock } from "../../core/schedule/steady-clock.ts";
@@ -99,9 +99,8 @@ export class Schedules implements ScheduleApi {
 
   /** Brings indexes and schedulers in line with the local replicas and their roles. */
   sync(): void {
-    const { metadataVersion, topicIds, topics } = this.#broker.image();
-    const isInUse = !this.#closed && isScheduledTopic(SCHEDULED_TOPIC, metadataVersion);
-    const topic = isInUse ? topics.get(topicIds.get(SCHEDULED_TOPIC) ?? "") : undefined;
+    const { topicIds, topics } = this.#broker.image();
+    const topic = this.#closed ? undefined : topics.get(topicIds.get(SCHEDULED_TOPIC) ?? "");
     if (topic === undefined && this.#timer === undefined) return;
     const hostOf = (partition: PartitionIndex): ReplicaHost | undefined =>
       topic && this.#options.lifecycle.replicas.get(topic.id, partition);

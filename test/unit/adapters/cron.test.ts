@@ -1,13 +1,15 @@
 /** The cron expressions and time zones that a new schedule may have. */
 import { expect, test } from "vitest";
 import { cronerCalendar } from "../../../src/adapters/cron/croner-calendar.ts";
+import { inCronerSyntax } from "../../../src/adapters/cron/expressions.ts";
 
 test.each([
   ["0/5 * * * *", "0-59/5 * * * *"],
   ["5/20 1,3/30\t2/6 2/10 feb/3 1/2", "5-59/20 1,3-59/30 2-23/6 2-31/10 feb-12/3 1-7/2"],
   ["@weekdays", "0 0 * * 1-5"],
 ])("%s means %s", (cron, plain) => {
-  expect(cronerCalendar.check(cron, "UTC")).toBe(plain);
+  expect(() => cronerCalendar.check(cron, "UTC")).not.toThrow();
+  expect(inCronerSyntax(cron)).toBe(plain);
   expect(cronerCalendar.next(cron, "UTC", 2e12)).toBe(cronerCalendar.next(plain, "UTC", 2e12));
 });
 
@@ -38,16 +40,16 @@ test.each([
   "EST5EDT",
   "europe/london",
 ])("accepts %s", (zone) => {
-  expect(cronerCalendar.next(cronerCalendar.check("@daily", zone), zone, 2e12)).toBeGreaterThan(
-    2e12,
-  );
+  cronerCalendar.check("@daily", zone);
+  expect(cronerCalendar.next("@daily", zone, 2e12)).toBeGreaterThan(2e12);
 });
 
 test.each([
   ["IST", "Asia/Kolkata"],
   ["CST", "America/Chicago"],
 ])("%s means %s", (short, zone) => {
-  const cron = cronerCalendar.check("@daily", short);
+  const cron = "@daily";
+  cronerCalendar.check(cron, short);
   expect(cronerCalendar.next(cron, short, 2e12)).toBe(cronerCalendar.next(cron, zone, 2e12));
 });
 
@@ -62,7 +64,7 @@ test("a zone is accepted only if this Node has its current rules", () => {
   const [cron, zone, dayMs] = ["0 9 * * *", "America/Vancouver", Date.parse("2027-01-05")];
   const isCurrent = cronerCalendar.next(cron, zone, dayMs) === Date.parse("2027-01-05T16:00Z");
   const check = () => cronerCalendar.check(cron, zone);
-  if (isCurrent) expect(check()).toBe(cron);
+  if (isCurrent) expect(check).not.toThrow();
   else expect(check).toThrow("runs would be an hour off");
 });
 

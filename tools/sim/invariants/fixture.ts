@@ -307,7 +307,7 @@ export class Fixture {
 
   /** Three registered brokers, and a topic of one partition. */
   async cluster3(state: PartitionState = partitionState(), minIsr = 2): Promise<void> {
-    await this.commit({ type: "feature-level", name: "metadata.version", level: 1 });
+    await this.commit({ type: "feature-level", name: "metadata.version", level: 13 });
     for (const id of [1, 2, 3]) {
       await this.commit(registration(id, id), {
         type: "broker-change",
@@ -427,7 +427,7 @@ export function registration(
     endpoints: [],
     rack: null,
     directories,
-    features: [1, 1],
+    features: [13, 13],
   };
 }
 

@@ -5,7 +5,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   {
     name: "any-stuck-disk-is-fenced",
     file: "src/server/controller/disk-comparison.ts",
-    find: "const slowestMs = disk === undefined && !wantFence ? 0 : disk?.slowestMs;",
+    find: "const slowestMs = disk?.slowestMs;",
     replace: "const slowestMs = 0;",
     scenario: "all-disks-slow",
     seeds: "cluster",

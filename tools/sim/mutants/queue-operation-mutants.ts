@@ -93,7 +93,7 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   {
     name: "dead-letter-topic-stays-deleted",
     file: "src/server/queues/monitor/queue-monitor.ts",
-    find: "deadLetterTopics.create(image, dead, settings.createsDeadLetterTopic);",
+    find: "deadLetterTopics.create(dead, settings.createsDeadLetterTopic);",
     replace: "",
     scenario: "queue-dead-letter-topic-heals",
     seeds: "cluster",

@@ -285,8 +285,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   {
     name: "marker-ignores-the-leader-epoch",
     file: "src/server/operations/transactions/marker-writer.ts",
-    find: " ?? epochRefusal(marker.leaderEpoch, leader);",
-    replace: ";",
+    find: "const error = epochRefusal(marker.leaderEpoch, leader);",
+    replace: "const error = undefined;",
     scenario: "marker-of-an-earlier-leader-epoch",
     seeds: "cluster",
   },

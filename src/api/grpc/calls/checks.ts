@@ -1,10 +1,8 @@
 /**
  * Checks of request fields, made before the request reaches the broker. Each throws if it fails.
  */
-import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { requireMetadataVersion } from "../../../core/model/metadata-version.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { invalid } from "./status.ts";
 
@@ -52,15 +50,4 @@ export function checkRepeats<Item>(
   if (count <= most) return;
   const message = `${field} repeats names, which would add ${count} entries to the response; the limit is ${most}`;
   throw new OttlaError("LIMIT_EXCEEDED", message, { field });
-}
-
-/** Names the missing level here if the controller may be of a release that does not know the request. */
-export function checkKnownLevel(
-  { brokers, metadataVersion }: MetadataImage,
-  level: number,
-  feature: string,
-): void {
-  if ([...brokers.values()].some(({ features }) => features[1] < level)) {
-    requireMetadataVersion(metadataVersion, level, feature);
-  }
 }

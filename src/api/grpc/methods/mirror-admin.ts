@@ -8,12 +8,8 @@ import {
   type MirrorStopCause,
 } from "../../../core/metadata/mirrors.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import {
-  MIRRORS_METADATA_VERSION,
-  STANDBY_METADATA_VERSION,
-} from "../../../core/model/metadata-version.ts";
 import type { In, Out } from "../../../gen/ottla.codecs.js";
-import { checkCount, checkKnownLevel, checkName, checkNumber } from "../calls/checks.ts";
+import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
 import type { AdminCall } from "../calls/method.ts";
 import { errorMessage } from "../calls/status.ts";
 
@@ -31,7 +27,6 @@ async function ask<Name extends keyof MirrorRequests>(
   name: Name,
   request: ControllerRequests[Name]["request"],
 ): Promise<ControllerRequests[Name]["reply"]> {
-  checkKnownLevel(broker.image(), MIRRORS_METADATA_VERSION, "mirroring");
   return await broker.controller(name, request, timeoutMs);
 }
 
@@ -128,7 +123,6 @@ async function changeCuts(
   request: In.ChangeCutsRequest,
   call: AdminCall,
 ): Promise<Out.ChangeCutsResponse> {
-  checkKnownLevel(call.broker.image(), STANDBY_METADATA_VERSION, "a consistent mirror");
   const mostCount = MIRROR_LIMITS.switchedTopicsCount;
   const reply = await ask(call, "change-cuts", {
     action: checkName(

@@ -3,10 +3,6 @@
 import type { JobReply } from "../../../core/metadata/reassignment-commands.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import {
-  OPERATIONS_METADATA_VERSION,
-  requireMetadataVersion,
-} from "../../../core/model/metadata-version.ts";
 import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
 import type { In, Out } from "../../../gen/ottla.codecs.js";
 import { checkCount, checkName } from "../calls/checks.ts";
@@ -84,7 +80,6 @@ async function start(
     allowFewerRacks: request.allowFewerRacks,
     moves,
   } as const;
-  requireJobs(broker);
   return responseOf(await broker.controller("start-reassignment", asked, timeoutMs));
 }
 
@@ -92,7 +87,6 @@ async function describe(
   _request: object,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.ReassignmentJobResponse> {
-  if (hasOlderBroker(broker)) return {};
   return responseOf(await broker.controller("describe-reassignment", {}, timeoutMs));
 }
 
@@ -100,7 +94,6 @@ async function throttle(
   request: In.ThrottleReassignmentRequest,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.ReassignmentJobResponse> {
-  requireJobs(broker);
   const asked = { throttleBytesPerSecond: request.throttleBytesPerSecond || null };
   return responseOf(await broker.controller("throttle-reassignment", asked, timeoutMs));
 }
@@ -109,24 +102,7 @@ async function cancel(
   _request: object,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.ReassignmentJobResponse> {
-  requireJobs(broker);
   return responseOf(await broker.controller("cancel-reassignment", {}, timeoutMs));
-}
-
-/** Whether the controller may run a release that does not know the job's requests. */
-function hasOlderBroker(broker: AdminCall["broker"]): boolean {
-  const { brokers, metadataVersion } = broker.image();
-  return (
-    metadataVersion < OPERATIONS_METADATA_VERSION &&
-    [...brokers.values()].some(({ features }) => features[1] < OPERATIONS_METADATA_VERSION)
-  );
-}
-
-/** Otherwise the controller checks the level, because this broker's image may lag an upgrade. */
-function requireJobs(broker: AdminCall["broker"]): void {
-  if (!hasOlderBroker(broker)) return;
-  const { metadataVersion } = broker.image();
-  requireMetadataVersion(metadataVersion, OPERATIONS_METADATA_VERSION, "a reassignment job");
 }
 
 function responseOf({ job }: JobReply): Out.ReassignmentJobResponse {

@@ -3,9 +3,8 @@ import { text } from "../../../core/base/bytes.ts";
 import type { RestoredSettings, RestoreSource } from "../../../core/metadata/restores.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { In, Out } from "../../../gen/ottla.codecs.js";
-import { checkCount, checkKnownLevel, checkName, checkNumber } from "../calls/checks.ts";
+import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
 import type { AdminCall } from "../calls/method.ts";
 import { errorMessage } from "../calls/status.ts";
 
@@ -21,7 +20,6 @@ async function describe(
   _request: object,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.DescribeRestoresResponse> {
-  checkKnownLevel(broker.image(), REMOTE_STORAGE_METADATA_VERSION, "a restore");
   return await broker.controller("describe-restores", {}, timeoutMs);
 }
 

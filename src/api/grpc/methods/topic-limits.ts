@@ -1,15 +1,10 @@
 /** The Admin service's methods for topic limits. */
 import {
-  requireMetadataVersion,
-  TOPIC_LIMITS_METADATA_VERSION,
-} from "../../../core/model/metadata-version.ts";
-import {
   TOPIC_LIMIT_RULES,
   TOPIC_LIMITS_COUNT,
   type TopicLimitAlteration,
 } from "../../../core/model/topic-limits.ts";
 import type { In, Out } from "../../../gen/ottla.codecs.js";
-import type { CallerApi } from "../../../server/access/caller-api.ts";
 import { checkCount } from "../calls/checks.ts";
 import type { AdminCall } from "../calls/method.ts";
 import { invalid } from "../calls/status.ts";
@@ -24,11 +19,6 @@ async function alterLimits(
   { changes, validateOnly }: In.AlterTopicLimitsRequest,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.AlterTopicLimitsResponse> {
-  if (isBelowLevel(broker)) {
-    broker.require("AlterTopicLimits", "alter-configs", "cluster");
-    const { metadataVersion } = broker.image();
-    requireMetadataVersion(metadataVersion, TOPIC_LIMITS_METADATA_VERSION, "a topic limit");
-  }
   const limits = checkCount("changes", changes, TOPIC_LIMITS_COUNT).map(alterationOf);
   const reply = await broker.controller("alter-topic-limits", { limits, validateOnly }, timeoutMs);
   return { results: resultsOf(reply) };
@@ -38,15 +28,8 @@ async function describeLimits(
   _request: object,
   { broker, timeoutMs }: AdminCall,
 ): Promise<Out.DescribeTopicLimitsResponse> {
-  if (isBelowLevel(broker)) return { limits: [] };
   const { limits } = await broker.controller("describe-topic-limits", {}, timeoutMs);
   return { limits: limits.map((described) => ({ limit: described, ...described })) };
-}
-
-/** The controller may then be of a release that knows neither request. Level 0 means not loaded yet. */
-function isBelowLevel(broker: CallerApi): boolean {
-  const { metadataVersion } = broker.image();
-  return metadataVersion > 0 && metadataVersion < TOPIC_LIMITS_METADATA_VERSION;
 }
 
 function alterationOf({ remove, set }: In.TopicLimitChange): TopicLimitAlteration {

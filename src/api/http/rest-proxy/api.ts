@@ -28,10 +28,10 @@ export const ROUTES: Readonly<Record<string, (call: Call) => unknown>> = {
       .sort((left, right) => left - right),
   }),
   "GET /topics": ({ exchange }) => {
-    const { metadataVersion, topics } = exchange.broker.image();
+    const { topics } = exchange.broker.image();
     return [...topics.values()]
       .map(({ name }) => name)
-      .filter((name) => !isInternalTopic(name, metadataVersion) && !isDefaultLetterTopic(name))
+      .filter((name) => !isInternalTopic(name) && !isDefaultLetterTopic(name))
       .sort((left, right) => (left < right ? -1 : 1));
   },
   "GET /topics/{topic}": async (call) => {

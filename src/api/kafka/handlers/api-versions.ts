@@ -4,7 +4,7 @@ import type { Requests, ResponseInputs } from "../../../core/kafka-wire/messages
 import type { ErrorCode } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import type { Handler, RequestContext } from "../handler.ts";
-import { isAdvertised, shownFeatures } from "../levels.ts";
+import { shownFeatures } from "../levels.ts";
 import { errorNumber } from "../wire-errors.ts";
 
 const SOFTWARE_NAME = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
@@ -31,8 +31,7 @@ export const apiVersions: Handler<"ApiVersions"> = (request, context) => {
   const refusal = destinationRefusal(request, context);
   if (refusal !== undefined) return { errorCode: errorNumber(refusal), apiKeys: [] };
   const { metadataVersion } = context.broker.image();
-  const advertised = context.server.served.filter((api) => isAdvertised(api, metadataVersion));
-  const apiKeys = advertised.map((api) => {
+  const apiKeys = context.server.served.map((api) => {
     const { lowest, highest } = advertisedRange(api);
     return { apiKey: APIS[api].key, minVersion: lowest, maxVersion: highest };
   });

@@ -93,9 +93,7 @@ function allTopicsResponse(
   return {
     ...around,
     get topics() {
-      const topics = [...given.image.topics.values()].map((topic) =>
-        given.view.topic(topic, given.image),
-      );
+      const topics = [...given.image.topics.values()].map((topic) => given.view.topic(topic));
       return given.operationsOf ? withAuthorizedOperations(topics, given.operationsOf) : topics;
     },
   };

@@ -77,7 +77,7 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
   ],
   [
     "group.coordinator.rebalance.protocols",
-    "The cluster's metadata.version decides: classic groups always work, consumer groups from level 5 and share groups from level 6.",
+    "Classic, consumer and share groups are always enabled.",
   ],
   ["*share.*assignment.interval.ms", "A share group is assigned at once after every change."],
   [

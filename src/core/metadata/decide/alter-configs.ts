@@ -136,7 +136,7 @@ export function configChanges(
 
 function checkResource(image: MetadataImage, { resource, name }: Resource): void {
   if (resource === "group") {
-    checkGroupResource(image, name);
+    checkGroupResource(name);
     return;
   }
   if (resource === "topic") {
@@ -181,7 +181,7 @@ function changesOf(
       checkMutable(resource, name, key);
     const value = newValueOf(image, { resource, name }, operation, context);
     if (value !== null) validateConfigValue(resource, key, value);
-    if (value !== null) requireStorable(image.metadataVersion, resource, key, value);
+    if (value !== null) requireStorable(image.metadataVersion, key);
     if (value !== null && resource === "broker") refuseDynamicSecurity(key, value);
     if (value !== null && key === REMOVED_IDS)
       checkRemovedIds(value, (id) => image.brokers.has(id));
@@ -194,7 +194,7 @@ function changesOf(
       const message = `${key} of topic ${name} cannot be changed, because it protects dead letters`;
       throw new OttlaError("INVALID_CONFIG", message, { field: key });
     }
-    if (resource === "topic" && context.isCopy !== true) checkStateTopic(image, name, key, value);
+    if (resource === "topic" && context.isCopy !== true) checkStateTopic(name, key, value);
     changes.push({ type: "config", resource, name, key, value });
   }
   if (resource === "group") checkGroupChanges(image, name, changes, context.properties);

@@ -1,26 +1,15 @@
 /** The checks of a change to a group's settings. Settings may precede their group and outlive it. */
 
-import { checkGroupConfig, DEAD_LETTER_TOPIC, RETENTION_HOLD } from "../../config/group-config.ts";
+import { checkGroupConfig, DEAD_LETTER_TOPIC } from "../../config/group-config.ts";
 import { defaultLetterTopic } from "../../model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
-import {
-  CONSUMER_GROUPS_METADATA_VERSION,
-  JOBS_METADATA_VERSION,
-  requireMetadataVersion,
-  SCHEDULES_METADATA_VERSION,
-} from "../../model/metadata-version.ts";
 import { groupSources } from "../group-configs.ts";
 import type { MetadataImage } from "../image.ts";
 import type { ConfigRecord } from "../records.ts";
 import { checkTopicName } from "./topics/topic-names.ts";
 
-export function checkGroupResource(image: MetadataImage, groupId: string): void {
-  requireMetadataVersion(
-    image.metadataVersion,
-    CONSUMER_GROUPS_METADATA_VERSION,
-    "a group's configuration",
-  );
+export function checkGroupResource(groupId: string): void {
   if (groupId !== "" && groupId.length <= LIMITS.groupIdCharacters) return;
   throw new OttlaError(
     "INVALID_REQUEST",
@@ -29,7 +18,7 @@ export function checkGroupResource(image: MetadataImage, groupId: string): void 
   );
 }
 
-/** Throws INVALID_CONFIG and UNSUPPORTED_VERSION. */
+/** Throws INVALID_CONFIG. */
 export function checkGroupChanges(
   image: MetadataImage,
   groupId: string,
@@ -47,19 +36,6 @@ export function checkGroupChanges(
     changes.map(({ key }) => key),
     { ...sources, group },
   );
-  for (const { key, value } of changes) {
-    if (key === RETENTION_HOLD && value !== null) {
-      requireMetadataVersion(image.metadataVersion, JOBS_METADATA_VERSION, key);
-    }
-    if (value === null || !isIgnoredByOlderBrokers(key, value)) continue;
-    requireMetadataVersion(image.metadataVersion, SCHEDULES_METADATA_VERSION, `${key}=${value}`);
-  }
-}
-
-/** A broker of release 0.2.0 would go on delivering, or clamp the limit, without a word. */
-function isIgnoredByOlderBrokers(key: string, value: string): boolean {
-  if (key === "share.delivery.count.limit") return Number(value) < 2 || Number(value) > 25;
-  return key === "share.paused" || key.startsWith("share.retry.");
 }
 
 function checkDeadLetterTopic(topic: string, groupId: string): void {

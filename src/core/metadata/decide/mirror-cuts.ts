@@ -1,7 +1,6 @@
 /** Stores the cuts of mirrors, and freezes them for a failover. Every request may be repeated. */
 import { OttlaError } from "../../model/errors.ts";
 import type { ClusterId } from "../../model/ids.ts";
-import { requireMetadataVersion, STANDBY_METADATA_VERSION } from "../../model/metadata-version.ts";
 import type { MetadataImage, TopicImage } from "../image.ts";
 import {
   CUT_CHARACTERS,
@@ -80,12 +79,10 @@ export function cutOfNewMirror({ topics }: MetadataImage, source: ClusterId): Cu
 
 /** For a demoted topic that becomes a mirror. An earlier rewind's offsets mean nothing in the new source's log. */
 export function rewindOfAttached(
-  { metadataVersion }: MetadataImage,
   { name, partitions, rewind: last }: TopicImage,
   { rewind, sourceEpoch }: FollowedTopic,
 ): Pick<TopicImage, "rewind"> {
   if (rewind === undefined) return last ? { rewind: { ...last, endOffsets: [] } } : {};
-  requireMetadataVersion(metadataVersion, STANDBY_METADATA_VERSION, "a rewind");
   const { epoch } = rewind;
   if (epoch <= sourceEpoch && partitions.every(({ leaderEpoch }) => leaderEpoch < epoch))
     return { rewind };

@@ -4,7 +4,6 @@
  */
 import { resolveConfig } from "../../config/values.ts";
 import type { TopicId } from "../../model/ids.ts";
-import { STANDBY_METADATA_VERSION } from "../../model/metadata-version.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import { type ConfigOperation, configResource } from "../image-configs.ts";
 import type { ItemError } from "../item-error.ts";
@@ -48,9 +47,7 @@ export function copySettings(
   const own = image.configs.get(configResource("topic", name));
   const local = settingsFrom(image, topicId, "local");
   // An old primary also differs where its source had a local value, but only until that is replaced.
-  const isReversed =
-    image.metadataVersion >= STANDBY_METADATA_VERSION &&
-    image.topics.get(topicId)?.mirror?.wasDemoted;
+  const isReversed = image.topics.get(topicId)?.mirror?.wasDemoted;
   const operations = changedKeys(copied, settings)
     .filter(
       (key) =>
@@ -201,7 +198,7 @@ function originRecords(
     ...changedKeys(inherited, origins.inherited),
     ...changedKeys(local, origins.local),
   ];
-  if (changed.length === 0 || image.metadataVersion < STANDBY_METADATA_VERSION) return [];
+  if (changed.length === 0) return [];
   return [{ type: "setting-origins", topicId, ...origins }];
 }
 

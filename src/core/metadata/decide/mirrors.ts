@@ -4,7 +4,6 @@ import { compareText } from "../../base/text.ts";
 import { OttlaError } from "../../model/errors.ts";
 import type { TopicId } from "../../model/ids.ts";
 import { isInternalTopic, SCHEDULED_TOPIC } from "../../model/internal-topics.ts";
-import { STANDBY_METADATA_VERSION } from "../../model/metadata-version.ts";
 import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
 import { DEMOTED_ORIGIN, LOCAL_ORIGIN, withOrigin } from "../../security/acl/binding.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
@@ -71,7 +70,7 @@ export function decideDescribeMirrors(
       clusterId: image.clusterId ?? "",
       nowMs,
       mirrors,
-      hasOrigins: image.metadataVersion >= STANDBY_METADATA_VERSION,
+      hasOrigins: true,
       uncopied: image.uncopied ?? [],
       isClockUnconfirmed,
     },
@@ -122,7 +121,7 @@ export function decideFollowTopics(
   const limits = new LimitCheck(image);
   const follow = (wanted: FollowedTopic): void => {
     const { name, source, topicId } = wanted;
-    checkMirrorable(image, name);
+    checkMirrorable(name);
     if (source.clusterId === image.clusterId) {
       throw refusal(
         `the source has this cluster's id ${source.clusterId}; a cluster cannot mirror itself`,
@@ -203,7 +202,7 @@ function updateMirror(
 ): Decision<ItemError | null> {
   const { partitionsCount, sourceEpoch } = wanted;
   const found = followedMark(topic, wanted);
-  const rewound = found.source === null && rewindOfAttached(image, topic, wanted);
+  const rewound = found.source === null && rewindOfAttached(topic, wanted);
   const old = found.source === null ? attachedMark(image, topic, wanted, context) : found;
   const { records: configs, reply: error } = copySettings(image, wanted, old.settings, context);
   if (error !== null && found.state !== "mirroring") return { records: [], reply: error };
@@ -326,7 +325,7 @@ export function decideSwitchMirrors(
   const topicIds = request.topicIds.filter((topicId) => {
     const topic = image.topics.get(topicId);
     if (topic === undefined) throw deleted(topicId);
-    checkMirrorable(image, topic.name);
+    checkMirrorable(topic.name);
     return mustSwitch(topic, action);
   });
   const record = {
@@ -346,7 +345,6 @@ export function decideSwitchMirrors(
 
 /** A copier demotes the empty schemas and schedules of a new standby, whose ACLs stay its own. */
 function demotedAcls(image: MetadataImage, topicIds: readonly TopicId[]): MetadataRecord[] {
-  if (image.metadataVersion < STANDBY_METADATA_VERSION) return [];
   if (topicIds.every((topicId) => isShared(image.topics.get(topicId)!.name))) return [];
   return [...image.acls.values()]
     .filter(({ origin }) => origin !== DEMOTED_ORIGIN && !origin?.startsWith(LOCAL_ORIGIN))
@@ -354,7 +352,6 @@ function demotedAcls(image: MetadataImage, topicIds: readonly TopicId[]): Metada
 }
 
 function localAcls(image: MetadataImage, topicIds: readonly TopicId[]): MetadataRecord[] {
-  if (image.metadataVersion < STANDBY_METADATA_VERSION) return [];
   const [source] = topicIds.flatMap((topicId) => image.topics.get(topicId)!.mirror?.source ?? []);
   if (source === undefined) return [];
   return [...image.acls.values()]
@@ -391,8 +388,8 @@ function stateOf({ state, stop }: StoredMark): string {
   return stop === null ? state : `${state} (${stop.reason})`;
 }
 
-function checkMirrorable(image: MetadataImage, name: string): void {
-  if (name !== SCHEDULED_TOPIC && isInternalTopic(name, image.metadataVersion))
+function checkMirrorable(name: string): void {
+  if (name !== SCHEDULED_TOPIC && isInternalTopic(name))
     throw refusal(`topic ${name} is internal, and cannot be mirrored`);
 }
 

@@ -60,7 +60,7 @@ export function decideStartRestore(
 ): Decided<"start-restore"> {
   const { source, topics, validateOnly } = request;
   const records = source.topic === null ? prepareCluster(image, request, context.seed) : [];
-  if (source.topic !== null) checkSingleTopic(image, request);
+  if (source.topic !== null) checkSingleTopic(request);
   // The restored group offsets get the controller's time, and would expire early if it is behind.
   const nowMs = source.topic !== null && context.isClockUnconfirmed ? 0 : confirmedWallMs(context);
   const prepared = imageAfter(image, records);
@@ -123,7 +123,7 @@ function checkWritable(
   const liveCount = brokers.length - down.length;
   if (liveCount >= neededCount) return;
   const ids = down.map(({ id }) => id).sort((left, right) => left - right);
-  const takesConfig = name !== SCHEMAS_TOPIC && !isInternalTopic(name, image.metadataVersion);
+  const takesConfig = name !== SCHEMAS_TOPIC && !isInternalTopic(name);
   const other =
     takesConfig && liveCount > 0 ? `, or add --config ${MIN_INSYNC_REPLICAS}=${liveCount}` : "";
   throw refusal(
@@ -157,9 +157,7 @@ function prepareCluster(
     checkResumable(running, source);
     return [];
   }
-  const names = [...image.topicIds.keys()].filter(
-    (name) => !isInternalTopic(name, image.metadataVersion),
-  );
+  const names = [...image.topicIds.keys()].filter((name) => !isInternalTopic(name));
   if (names.length > 0) {
     const more = names.length - NAMED_TOPICS_COUNT;
     const shown = names.sort(compareText).slice(0, NAMED_TOPICS_COUNT).join(", ");
@@ -177,8 +175,8 @@ function prepareCluster(
   ];
 }
 
-function checkSingleTopic(image: MetadataImage, { topics }: StartRestore): void {
-  const internal = topics.find(({ name }) => isInternalTopic(name, image.metadataVersion));
+function checkSingleTopic({ topics }: StartRestore): void {
+  const internal = topics.find(({ name }) => isInternalTopic(name));
   if (internal !== undefined) {
     throw refusal(
       `topic ${internal.name} is internal, and is restored only with the whole cluster`,

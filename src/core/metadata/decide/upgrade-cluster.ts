@@ -1,22 +1,9 @@
 /** Raises `metadata.version` once every registered broker supports the new level. */
 import { OttlaError } from "../../model/errors.ts";
-import { SCHEDULED_TOPIC, TRANSACTION_STATE_TOPIC } from "../../model/internal-topics.ts";
-import {
-  formatRange,
-  PEER_AUTHENTICATION_METADATA_VERSION,
-  REMOTE_STORAGE_METADATA_VERSION,
-  SCHEDULES_METADATA_VERSION,
-  TRANSACTIONS_METADATA_VERSION,
-} from "../../model/metadata-version.ts";
+import { formatRange } from "../../model/metadata-version.ts";
 import type { MetadataImage } from "../image.ts";
 import * as is from "../shapes.ts";
 import type { Decision } from "./decision.ts";
-import { dormantRecord, dormantTopics } from "./topics/tiering-checks.ts";
-
-const RESERVED_TOPICS = [
-  [TRANSACTION_STATE_TOPIC, TRANSACTIONS_METADATA_VERSION],
-  [SCHEDULED_TOPIC, SCHEDULES_METADATA_VERSION],
-] as const;
 
 export const UPGRADE_CLUSTER = is.object({
   /** Default: the highest level that any registered broker supports. */
@@ -55,29 +42,11 @@ export function decideUpgradeCluster(
         `broker ${id} supports ${formatRange(features)}${fenced ? " and is fenced" : ""}`,
     );
   if (behind.length > 0) {
-    // A broker whose peers can bypass its ACLs registers the same levels as the release before.
-    const limit = PEER_AUTHENTICATION_METADATA_VERSION - 1;
-    const hint =
-      level > limit && brokers.some(({ features }) => features[1] === limit)
-        ? `. A broker stops at ${limit} if it runs an older release, or enforces ACLs without inter.broker.tls`
-        : "";
-    throw refusal(`metadata.version cannot be raised to ${level}: ${behind.join(", ")}${hint}`);
-  }
-  // Brokers would read such a topic's records as their own state.
-  for (const [name, from] of RESERVED_TOPICS) {
-    if (current >= from || level < from || !image.topicIds.has(name)) continue;
-    throw refusal(
-      `metadata.version cannot be raised to ${level}: that level reserves the topic name ${name}; delete the topic first`,
-    );
+    throw refusal(`metadata.version cannot be raised to ${level}: ${behind.join(", ")}`);
   }
   const reply = { previousMetadataVersion: current, metadataVersion: level };
   if (level === current || request.validateOnly) return { records: [], reply };
-  const givesTieringEffect =
-    current < REMOTE_STORAGE_METADATA_VERSION && level >= REMOTE_STORAGE_METADATA_VERSION;
-  const marks = givesTieringEffect
-    ? dormantTopics(image).map((name) => dormantRecord(name, true))
-    : [];
-  return { records: [...marks, { type: "feature-level", name: "metadata.version", level }], reply };
+  return { records: [{ type: "feature-level", name: "metadata.version", level }], reply };
 }
 
 function refusal(message: string): OttlaError {

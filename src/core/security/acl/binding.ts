@@ -59,7 +59,7 @@ export interface AclBinding {
 }
 
 export interface MarkedAcl extends AclBinding {
-  /** It was last added by something other than resource files. Only a Deny stores this, from level 13. */
+  /** It was last added by something other than resource files. Only a Deny stores this. */
   readonly isManual?: boolean | undefined;
 }
 

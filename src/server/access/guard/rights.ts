@@ -3,7 +3,7 @@
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../core/metadata/image.ts";
 import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
-import { isScheduledTopic, SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
+import { SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
 import {
   type AclOperation,
   CLUSTER_RESOURCE_NAME,
@@ -116,8 +116,6 @@ export class Rights {
   /** `__scheduled` needs no ACL of its own, because each record is checked against its target. */
   #followsFromTarget(operation: AclOperation, type: ResourceType, name: string): boolean {
     if (name !== SCHEDULED_TOPIC || type !== "topic") return false;
-    if (!isScheduledTopic(name, this.#authorizer?.metadata.image().metadataVersion ?? 0))
-      return false;
     if (operation === "write") return this.holdsOnAny("write", type);
     const implying = ["describe", "read", "write"] as const;
     return operation === "describe" && implying.some((each) => this.holdsOnAny(each, type));

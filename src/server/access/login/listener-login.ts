@@ -3,7 +3,6 @@
 import { base64Url, utf8 } from "../../../core/base/bytes.ts";
 import type { LoginSettings } from "../../../core/config/security/login-config.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { TOKEN_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { GROUP_PREFIX, GROUPS_CLAIM_KEY } from "../../../core/model/principals.ts";
 import type { Acls } from "../../../core/security/acl/binding.ts";
 import { type Identity, NO_GROUPS } from "../../../core/security/identity.ts";
@@ -199,19 +198,12 @@ export class ListenerLogin {
   }
 
   #acceptToken(attempt: Attempt, proof: Proof): LoginResult {
-    const { image, knowsUsers, reserved } = this.#shared;
+    const { image, reserved } = this.#shared;
     const principal = `User:${proof.user}`;
     const meaning = reserved.get(principal);
     if (meaning !== undefined)
       return this.refuse(attempt, `the token names ${principal}, which ${meaning}`);
-    const { acls, metadataVersion } = image();
-    // An older broker would drop the groups of a forwarded call, and miss their Deny ACLs.
-    if (proof.groups?.length && metadataVersion < TOKEN_GROUPS_METADATA_VERSION) {
-      if (!knowsUsers()) return this.#defer(attempt, "the broker is starting");
-      const message = `the token's groups need metadata.version ${TOKEN_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}: run \`ottla cluster upgrade\`, or remove ${GROUPS_CLAIM_KEY}`;
-      return this.refuse(attempt, message);
-    }
-    if (this.settings?.oauth?.groupsClaimName === undefined) this.#warnOfGroupAcls(acls);
+    if (this.settings?.oauth?.groupsClaimName === undefined) this.#warnOfGroupAcls(image().acls);
     return this.#accept(attempt, proof);
   }
 

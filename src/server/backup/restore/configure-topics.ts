@@ -66,12 +66,11 @@ export async function configureTopics(
   const topics = options.topics.map((topic, index) => {
     const { name } = topic;
     const { replicationFactor, topicId } = checked.get(name)!;
-    const isOfUsers =
-      isSingle || !(name === SCHEMAS_TOPIC || isInternalTopic(name, point.image.metadataVersion));
+    const isOfUsers = isSingle || !(name === SCHEMAS_TOPIC || isInternalTopic(name));
     const changes = isOfUsers ? options.changes : {};
     const { pinned, refused } = storableAt(pins[index]!, metadataVersion);
     const own = described.topics.get(name) ?? { ...pinned, ...topic.configs };
-    checkChanges(point, { ...topic, configs: own }, changes, brokers[0]);
+    checkChanges({ ...topic, configs: own }, changes, brokers[0]);
     const configs = { ...own, ...changes };
     const config = configIn(brokers, configs);
     effective.set(name, config);

@@ -11,7 +11,6 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { configResource, mayHold } from "../../../core/metadata/image-configs.ts";
 import type { Offset, TopicId, TopicPartition } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
-import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { UNREAD_HOLD_MS } from "../../../core/model/retention-hold.ts";
 import { letterTopicsOf } from "../../../core/queue/letter-topics.ts";
 import type { Configured } from "./configure-topics.ts";
@@ -38,7 +37,6 @@ export async function queueHolds(
   const topics = planned.map((one) => ({ ...one, topicId: one.sourceId }));
   const topic = topics.find(({ name }) => name === OFFSETS_TOPIC);
   if (brokers.length === 0) return [];
-  if ((await context.target.metadataVersion()) < JOBS_METADATA_VERSION) return [];
   const byId = new Map(topics.map((one) => [one.topicId, one]));
   const sourcesOf = (groupId: string, topicId: TopicId): ConfigSources[] => {
     const group = image.configs.get(configResource("group", groupId));

@@ -42,10 +42,6 @@ import { type MetadataImage, type TopicImage, topicByName } from "../../../core/
 import { toOttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, type TopicId, uuidFrom } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
-import {
-  CONSUMER_GROUPS_METADATA_VERSION,
-  TRANSACTIONS_METADATA_VERSION,
-} from "../../../core/model/metadata-version.ts";
 import type { WriteMarker } from "../../../core/replica/transaction-messages.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -232,11 +228,7 @@ export class GroupCoordinator implements GroupApi {
     const needsId = sent.memberId === "" && sent.memberEpoch === JOIN_EPOCH;
     const request = needsId ? { ...sent, memberId: uuidFrom(this.#ports.random.bytes(16)) } : sent;
     const shard = this.shardFor(request.groupId);
-    // The level comes last: a starting broker has an old one, and clients do not retry that error.
-    const error =
-      checkConsumerHeartbeat(request, this.#environment) ??
-      readRefusal(shard) ??
-      levelRefusal(this.#options.image());
+    const error = checkConsumerHeartbeat(request, this.#environment) ?? readRefusal(shard);
     if (error !== undefined || "code" in shard) return refusedHeartbeat(error as GroupError);
     return await shard.submit((groups, token, now) => {
       groups.onHeard(request, now);
@@ -531,13 +523,6 @@ function unnamedRefusal(
   return shard.machine.has(groupId) ? undefined : checkNamedGroupId(groupId);
 }
 
-/** An older coordinator skips the records of consumer groups, and would take them for empty groups. */
-function levelRefusal({ metadataVersion }: MetadataImage): GroupError | undefined {
-  if (metadataVersion >= CONSUMER_GROUPS_METADATA_VERSION) return undefined;
-  const message = `the consumer group protocol needs metadata.version ${CONSUMER_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}: run \`ottla cluster upgrade\``;
-  return { code: "UNSUPPORTED_VERSION", message, field: "metadata.version" };
-}
-
 function readRefusal(shard: GroupCoordinatorShard | GroupError): GroupError | undefined {
   return "code" in shard ? shard : shard.refusal;
 }
@@ -547,6 +532,6 @@ function writeRefusal(shard: GroupCoordinatorShard | GroupError): GroupError | u
 }
 
 /** Whether any producer has ever looked for a transaction coordinator. */
-function hasTransactions({ metadataVersion, topicIds }: MetadataImage): boolean {
-  return metadataVersion >= TRANSACTIONS_METADATA_VERSION && topicIds.has(TRANSACTION_STATE_TOPIC);
+function hasTransactions({ topicIds }: MetadataImage): boolean {
+  return topicIds.has(TRANSACTION_STATE_TOPIC);
 }

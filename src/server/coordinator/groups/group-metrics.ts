@@ -18,7 +18,6 @@ import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts
 import { mayHold, topicSources } from "../../../core/metadata/image-configs.ts";
 import { type Offset, partitionKey, type TopicId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LogEnds, WantedPartition } from "./log-ends.ts";
@@ -277,8 +276,7 @@ export class GroupMetrics {
       topicSources(image(), topic, properties),
     );
     if (retentionMs <= 0 || !cleanupPolicy.includes("delete")) return;
-    const holds =
-      image().metadataVersion >= JOBS_METADATA_VERSION && mayHold(image(), topic, consumergroup);
+    const holds = mayHold(image(), topic, consumergroup);
     const sources = groupSources(image(), consumergroup, { properties });
     if (holds && hasDefaultRetention(image(), topic, { properties })) return;
     const holdMs = holds ? retentionHoldOf(sources) : 0;

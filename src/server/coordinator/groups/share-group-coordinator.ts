@@ -22,12 +22,7 @@ import {
 } from "../../../core/group/share/share-groups.ts";
 import { refusedState, shareLag } from "../../../core/group/share/states.ts";
 import { isReadOnly } from "../../../core/metadata/mirrors.ts";
-import { toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import {
-  requireMetadataVersion,
-  SHARE_GROUPS_METADATA_VERSION,
-} from "../../../core/model/metadata-version.ts";
 import type {
   ShareStateReadResult,
   ShareStateRequest,
@@ -191,20 +186,9 @@ export class ShareGroupCoordinator implements ShareGroupApi {
     groupId: string,
     check: "refusal" | "writeRefusal",
   ): GroupCoordinatorShard | GroupError {
-    const { groups, image } = this.#options;
+    const { groups } = this.#options;
     const shard = checkNamedGroupId(groupId) ?? groups.shardFor(groupId);
     if ("code" in shard) return shard;
-    // The level comes last: a starting broker has an old one, and clients do not retry that error.
-    return shard[check] ?? shareLevelRefusal(image().metadataVersion) ?? shard;
-  }
-}
-
-export function shareLevelRefusal(level: number): GroupError | undefined {
-  try {
-    requireMetadataVersion(level, SHARE_GROUPS_METADATA_VERSION, "a share group");
-    return undefined;
-  } catch (thrown) {
-    const { code, message } = toOttlaError(thrown);
-    return { code, message, field: "metadata.version" };
+    return shard[check] ?? shard;
   }
 }

@@ -2,14 +2,9 @@
 
 import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts";
 import { readOnlyError } from "../../../core/metadata/mirrors.ts";
-import { toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import {
-  requireMetadataVersion,
-  TRANSACTIONS_METADATA_VERSION,
-} from "../../../core/model/metadata-version.ts";
 import type {
   InitTransactions,
   NamedPartition,
@@ -17,22 +12,10 @@ import type {
 } from "../../../core/transaction/calls.ts";
 import type { TransactionPartition } from "../../../core/transaction/transaction.ts";
 
-/** A starting broker may have an old level, and clients do not retry UNSUPPORTED_VERSION. */
-export function checkLevel(
-  { metadataVersion }: MetadataImage,
-  isCurrent: boolean,
-): TransactionError | undefined {
-  if (!isCurrent && metadataVersion < TRANSACTIONS_METADATA_VERSION) {
-    const message = "the broker has not loaded the cluster's metadata yet";
-    return { code: "COORDINATOR_NOT_AVAILABLE", message };
-  }
-  try {
-    requireMetadataVersion(metadataVersion, TRANSACTIONS_METADATA_VERSION, "a transaction");
-    return undefined;
-  } catch (thrown) {
-    const { code, message } = toOttlaError(thrown);
-    return { code, message, field: "metadata.version" };
-  }
+export function checkLoaded({ metadataVersion }: MetadataImage): TransactionError | undefined {
+  if (metadataVersion > 0) return undefined;
+  const message = "the broker has not loaded the cluster's metadata yet";
+  return { code: "COORDINATOR_NOT_AVAILABLE", message };
 }
 
 export function checkTransactionalId(transactionalId: string): TransactionError | undefined {

@@ -15,7 +15,6 @@ import {
 } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { TRANSACTIONS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { Verification, VerifyPartition } from "../../../core/replica/transaction-messages.ts";
 import type { CommitsReport } from "../../../core/tier/backup-messages.ts";
 import type {
@@ -54,7 +53,7 @@ import { type ProducerIdSource, SpareProducerId } from "./spare-producer-id.ts";
 import type { FoundTransactionCoordinator, TransactionApi } from "./transaction-api.ts";
 import {
   checkInit,
-  checkLevel,
+  checkLoaded,
   checkTransactionalId,
   resolvePartition,
 } from "./transaction-checks.ts";
@@ -64,8 +63,6 @@ import { registerTransactionMetrics } from "./transaction-metrics.ts";
 export interface TransactionCoordinatorOptions {
   readonly self: BrokerId;
   readonly image: () => MetadataImage;
-  /** Whether the image is newer than this broker's start. */
-  readonly isCurrent: () => boolean;
   readonly config: TransactionsConfig;
   /** For creating `__consumer_offsets`, which a transaction may need before any consumer does. */
   readonly groups: GroupsConfig;
@@ -115,8 +112,6 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
 
   /** Called when a replica of any topic becomes leader. */
   onLeaderStarted(leader: LeaderReplica): void {
-    // Below that level a topic of this name is a user's, and it blocks the upgrade.
-    if (this.#options.image().metadataVersion < TRANSACTIONS_METADATA_VERSION) return;
     this.#runtime.onLeaderStarted(leader);
   }
 
@@ -272,7 +267,7 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
   listTransactions(request: ListTransactions): ListedTransactions {
     const transactions: ListedTransaction[] = [];
     const listed = { unknownStates: unknownStates(request), transactions };
-    const error = this.#checkLevel();
+    const error = checkLoaded(this.#options.image());
     if (error !== undefined) return { error, ...listed };
     const matches = listFilter(request, this.#ports.clock.wallMs());
     for (const shard of this.shards()) {
@@ -321,12 +316,8 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     return shard.submit(run, refuse);
   }
 
-  #checkLevel(): TransactionError | undefined {
-    return checkLevel(this.#options.image(), this.#options.isCurrent());
-  }
-
   #check(transactionalId: string): TransactionError | undefined {
-    return this.#checkLevel() ?? checkTransactionalId(transactionalId);
+    return checkLoaded(this.#options.image()) ?? checkTransactionalId(transactionalId);
   }
 
   #shardFor(transactionalId: string): TransactionCoordinatorShard | TransactionError {

@@ -24,8 +24,7 @@ import { REMOTE_STORAGE_ENABLE, tieringOf } from "../../../core/metadata/remote-
 import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
-import { isScheduledTopic } from "../../../core/model/internal-topics.ts";
-import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import { SCHEDULED_TOPIC } from "../../../core/model/internal-topics.ts";
 import { scheduledTopicConfig } from "../../../core/schedule/scheduled-topic.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { LogCleanerConfig } from "../../storage/cleaner/log-cleaner.ts";
@@ -60,7 +59,7 @@ export class Configs {
   /** Returns the same object until a configuration changes. */
   topic(image: MetadataImage, name: string): TopicConfig {
     this.onMetadata(image);
-    if (isScheduledTopic(name, image.metadataVersion)) {
+    if (name === SCHEDULED_TOPIC) {
       return scheduledTopicConfig(this.#resolve(image, name));
     }
     const known = this.#effective.get(name);
@@ -74,7 +73,7 @@ export class Configs {
 
   #resolve(image: MetadataImage, name: string): TopicConfig {
     const config = effectiveTopicConfig(this.#topicSources(image, name));
-    return { ...config, isStateTopic: isStateTopic(name, image.metadataVersion) };
+    return { ...config, isStateTopic: isStateTopic(name) };
   }
 
   /** Deleting a topic without overrides leaves `image.configs` as it is, and so the cache. */
@@ -120,11 +119,7 @@ export class Configs {
     });
   }
 
-  /** `isCurrent`: whether the image is newer than this broker's start. */
-  describe(
-    resources: readonly DescribeConfigsOne[],
-    isCurrent: boolean,
-  ): readonly DescribedConfigs[] {
+  describe(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {
     const { metadataVersion } = this.#image();
     return resources.map(({ resource, name, overrides }) => {
       try {
@@ -132,7 +127,7 @@ export class Configs {
           resource === "topic"
             ? this.#describeTopic(name, overrides)
             : resource === "group"
-              ? this.#describeGroup(name, isCurrent)
+              ? this.#describeGroup(name)
               : this.#describeBroker(name);
         // A tool that writes back what it has read must not get a default that it cannot store.
         const entries = all.filter(
@@ -181,13 +176,12 @@ export class Configs {
     });
   }
 
-  #describeGroup(groupId: string, isCurrent: boolean): DescribedConfigs["entries"] {
+  #describeGroup(groupId: string): DescribedConfigs["entries"] {
     const image = this.#image();
-    // A starting broker may have an old level, and clients do not retry UNSUPPORTED_VERSION.
-    if (!isCurrent && image.metadataVersion < CONSUMER_GROUPS_METADATA_VERSION) {
+    if (image.metadataVersion === 0) {
       throw new OttlaError("BROKER_NOT_AVAILABLE", "the broker has not loaded the metadata yet");
     }
-    checkGroupResource(image, groupId);
+    checkGroupResource(groupId);
     return describe("group", groupSources(image, groupId, this.#config)).map((entry) =>
       entry.key === DEAD_LETTER_TOPIC && !entry.isSet
         ? { ...entry, value: defaultLetterTopic(groupId), isSet: true }
@@ -212,7 +206,7 @@ export class Configs {
   }
 
   #topicSources(image: MetadataImage, name: string): ConfigSources {
-    return withCoordinatorDefaults(name, image.metadataVersion, {
+    return withCoordinatorDefaults(name, {
       topic: image.configs.get(`topic:${name}`),
       broker: image.configs.get(`broker:${this.#config.nodeId}`),
       allBrokers: image.configs.get("broker:"),

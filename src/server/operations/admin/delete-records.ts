@@ -32,7 +32,7 @@ export async function deleteRecordsOf(
 ): Promise<DeleteRecordsResult> {
   const { topic, partition } = item;
   try {
-    const internal = internalTopic(topic, partitions.metadataVersion);
+    const internal = internalTopic(topic);
     if (internal !== undefined) {
       const message = `records of internal topic ${topic} cannot be deleted: ${internal.owner} stores its state there`;
       throw new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });

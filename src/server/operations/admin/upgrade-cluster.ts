@@ -10,7 +10,6 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import {
   ACKS_ONE_METADATA_VERSION,
   HIGHEST_METADATA_VERSION,
-  REMOTE_STORAGE_METADATA_VERSION,
 } from "../../../core/model/metadata-version.ts";
 import { topicsWithoutSpareReplica } from "../../../core/replica/acks-one.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -31,8 +30,7 @@ const RETRY_MS = 100;
 const NAMED_TOPICS_COUNT = 1_000;
 
 /**
- * The controller may run release 0.1.0, which does not know this request. So the broker decides on
- * its own up-to-date metadata first, and forwards only an upgrade that every broker supports.
+ * The broker decides on its own up-to-date metadata first, and forwards only an upgrade that changes it.
  * An upgrade follows a rolling restart, so it often has to wait for the election of a controller.
  */
 export async function upgradeCluster(
@@ -53,7 +51,7 @@ export async function upgradeCluster(
   const { records, reply } = decideUpgradeCluster(image(), request);
   const result = records.length === 0 ? reply : await askController(request, remainingMs());
   const { metadataVersion: level, previousMetadataVersion: previous } = result;
-  const dormant = level < REMOTE_STORAGE_METADATA_VERSION ? [] : dormantTopics(image());
+  const dormant = dormantTopics(image());
   const tight =
     previous < ACKS_ONE_METADATA_VERSION
       ? topicsWithoutSpareReplica(image(), config.properties, level)

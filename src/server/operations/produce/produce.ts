@@ -138,7 +138,7 @@ export class ProduceService {
   /** Never rejects. */
   produce(one: ProduceOne): Promise<ProduceResult> {
     const startedMs = this.#ports.clock.monotonicMs();
-    const internal = internalTopic(one.topic, this.#partitions.metadataVersion);
+    const internal = internalTopic(one.topic);
     const isRefused = internal
       ? one.admit === undefined
       : !one.isLetters && isDefaultLetterTopic(one.topic);

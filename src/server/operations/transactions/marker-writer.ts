@@ -19,7 +19,6 @@ import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { OPENING_WAIT_MS } from "../openings.ts";
 import { epochRefusal, itemError, type Partitions } from "../partitions.ts";
 import type { AppendPermits } from "./append-permits.ts";
-import { levelRefusal } from "./permissions.ts";
 
 export interface MarkerWriterOptions {
   readonly image: () => MetadataImage;
@@ -71,7 +70,7 @@ export class MarkerWriter {
       const message = `this broker does not lead partition ${partition} of topic ${topicId}`;
       return Promise.resolve({ error: { code: "NOT_LEADER_OR_FOLLOWER", message } });
     }
-    const error = levelRefusal(image()) ?? epochRefusal(marker.leaderEpoch, leader);
+    const error = epochRefusal(marker.leaderEpoch, leader);
     if (error !== undefined) return Promise.resolve({ error });
     // A marker that is sent again after the topic became a mirror would take one of the source's offsets.
     if (isMirror(mirrorOf(image(), topicId))) return Promise.resolve({ error: undefined });

@@ -5,16 +5,10 @@
 
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import {
-  requireMetadataVersion,
-  TRANSACTIONS_METADATA_VERSION,
-} from "../../../core/model/metadata-version.ts";
 import type { Verification, VerifyPartition } from "../../../core/replica/transaction-messages.ts";
 import type { Timers } from "../../../ports/clock.ts";
 import type { PartitionVerifier } from "../../coordinator/transactions/partition-links.ts";
-import { itemError } from "../partitions.ts";
 import type { TransactionLinks } from "./transaction-links.ts";
 
 export interface PermissionRequest extends Omit<VerifyPartition, "add"> {
@@ -45,9 +39,7 @@ export class Permissions {
    * INVALID_PRODUCER_EPOCH, which is what clients expect from a partition.
    */
   ask({ version, ...request }: PermissionRequest): Promise<Verification> {
-    const { coordinatorOf, image, links } = this.#options;
-    const gate = levelRefusal(image());
-    if (gate !== undefined) return Promise.resolve(refused(gate));
+    const { coordinatorOf, links } = this.#options;
     const { coordinator, error } = coordinatorOf(request.transactionalId);
     if (coordinator === undefined) {
       return Promise.resolve(refused(error ?? unavailable("the transaction has no coordinator")));
@@ -62,16 +54,6 @@ export class Permissions {
         resolve(answer.error === undefined ? answer : refused(forPartition(answer.error)));
       });
     });
-  }
-}
-
-/** No transactional batch or marker may be written while an older broker could read it. */
-export function levelRefusal({ metadataVersion }: MetadataImage): ItemError | undefined {
-  try {
-    requireMetadataVersion(metadataVersion, TRANSACTIONS_METADATA_VERSION, "a transaction");
-    return undefined;
-  } catch (thrown) {
-    return itemError(toOttlaError(thrown));
   }
 }
 

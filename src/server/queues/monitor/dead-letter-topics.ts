@@ -4,7 +4,6 @@
  * not need the right to create one.
  */
 import { DEAD_LETTER_TOPIC } from "../../../core/config/group-config.ts";
-import { levelOfKey } from "../../../core/config/keys/levels.ts";
 import type { NewTopic } from "../../../core/metadata/commands.ts";
 import type { MetadataDelta } from "../../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
@@ -16,8 +15,8 @@ import type { Topics } from "../../operations/topics.ts";
 /** Kafka sets this on the dead-letter topics that it creates. */
 const OPT_IN = "errors.deadletterqueue.group.enable";
 
-function autoCreated({ metadataVersion }: MetadataImage, name: string): NewTopic {
-  const configs = metadataVersion < levelOfKey(OPT_IN) ? {} : { [OPT_IN]: "true" };
+function autoCreated(name: string): NewTopic {
+  const configs = { [OPT_IN]: "true" };
   return { name, partitionsCount: -1, replicationFactor: -1, assignment: [], configs };
 }
 
@@ -50,11 +49,11 @@ export class DeadLetterTopics {
   }
 
   /** Called while letters may be waiting for the missing topic. */
-  create(image: MetadataImage, topic: string, mayBeNew: boolean): void {
+  create(topic: string, mayBeNew: boolean): void {
     const { logger } = this.#ports;
     const deleted = this.#deleted.get(topic);
     if (deleted === undefined && !mayBeNew) return;
-    this.#topics.ensure(deleted ?? autoCreated(image, topic)).then(
+    this.#topics.ensure(deleted ?? autoCreated(topic)).then(
       () =>
         deleted === undefined
           ? logger.info("a dead-letter topic was auto-created", { topic })

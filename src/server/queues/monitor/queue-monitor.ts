@@ -21,7 +21,6 @@ import { lettersAwaitUpgrade } from "../../../core/metadata/letter-origins.ts";
 import { isReadOnly } from "../../../core/metadata/mirrors.ts";
 import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { NONE, type PartitionIndex } from "../../../core/model/ids.ts";
-import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { type QueueProblem, withoutLastError } from "../../../core/model/queue-problems.ts";
 import { diagnose } from "../../../core/queue/diagnose.ts";
 import { liveWorkersCount } from "../../../core/queue/live-workers.ts";
@@ -149,7 +148,7 @@ export class QueueMonitor {
     return unreadStarts(shard.offsetOwners(), topicFor, (id) => shard.beginningOf(id), nowMs);
   }
 
-  /** Undefined unless this broker coordinates such a queue, and all brokers can be asked about it. */
+  /** Undefined unless this broker coordinates such a queue. */
   async inspect(groupId: string): Promise<DescribedShareOffsets | undefined> {
     const { deadLetterTopics, lifecycle, links } = this.#options;
     const { image } = lifecycle.loader;
@@ -159,11 +158,6 @@ export class QueueMonitor {
     const dead = settings.deadLetterTopic;
     const isDefault = isDefaultLetterTopic(dead);
     const isMissing = !isDefault && !image.topicIds.has(dead);
-    if (image.metadataVersion < JOBS_METADATA_VERSION) {
-      // Older leaders cannot say whether letters wait, so the topic is created in advance.
-      if (isMissing && settings.createsDeadLetterTopic) deadLetterTopics.create(image, dead, true);
-      return undefined;
-    }
     const configOf = (topic: string) => lifecycle.configs.topic(image, topic);
     const known = partitionsOf(group, image, (topic) => ({
       hasDefaultRetention: hasDefaultRetention(image, topic, lifecycle.config),
@@ -182,7 +176,7 @@ export class QueueMonitor {
     const isCompacted =
       image.topicIds.has(dead) && configOf(dead).cleanupPolicy.includes("compact");
     if (isMissing && partitions.some(({ report }) => report?.jobs?.archivingCount)) {
-      deadLetterTopics.create(image, dead, settings.createsDeadLetterTopic);
+      deadLetterTopics.create(dead, settings.createsDeadLetterTopic);
     }
     const wallMs = this.#ports.clock.wallMs();
     const problems = diagnose({

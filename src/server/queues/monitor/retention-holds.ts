@@ -14,7 +14,6 @@ import { mayHold } from "../../../core/metadata/image-configs.ts";
 import { mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { type BrokerId, NONE, type Offset, type PartitionIndex } from "../../../core/model/ids.ts";
 import { internalTopic, OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
-import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { RetentionHold } from "../../../core/model/retention-hold.ts";
 import { UNREAD_HOLD_MS } from "../../../core/model/retention-hold.ts";
 import {
@@ -79,7 +78,7 @@ export class RetentionHolds {
   /** A bounded hold ends when the disk runs low. An unlimited one does not: see `HeldTopics`. */
   holdMs(replica: ReplicaName, endOffset: Offset, { against, isDiskFull }: HoldMoment): number {
     const { image } = this.#lifecycle.loader;
-    if (internalTopic(replica.topic, image.metadataVersion) !== undefined) return 0;
+    if (internalTopic(replica.topic) !== undefined) return 0;
     // Tombstones are small, and a reader cannot tell that it has missed one.
     if (against === "tombstone-expiry")
       return this.#isUnread(replica, endOffset, TOMBSTONE_RETENTION) ? UNREAD_HOLD_MS : 0;
@@ -116,7 +115,7 @@ export class RetentionHolds {
   onMetadata(): void {
     const { image } = this.#lifecycle.loader;
     const before = this.#image;
-    if (image.metadataVersion < JOBS_METADATA_VERSION) return;
+    if (image.metadataVersion === 0) return;
     if (image.configs === before?.configs && image.topicIds === before.topicIds) return;
     this.#image = image;
     this.#configure();
@@ -134,7 +133,7 @@ export class RetentionHolds {
     const { image } = loader;
     const applies =
       this.#image !== undefined &&
-      internalTopic(replica.topic, image.metadataVersion) === undefined &&
+      internalTopic(replica.topic) === undefined &&
       hasDefaultRetention(image, replica.topic, config);
     const isOfQueue = this.#letterTopicIds.has(replica.topicId);
     return applies && this.#letterLogs.hasLetter(replica, endOffset, isOfQueue);
@@ -158,7 +157,7 @@ export class RetentionHolds {
     const holds = this.#holds
       .on(topicId, this.#ports.clock.monotonicMs())
       .filter(({ groupId }) => mayHold(image, topic, groupId));
-    if (holds.length === 0 || internalTopic(topic, image.metadataVersion)) return [];
+    if (holds.length === 0 || internalTopic(topic)) return [];
     if (hasDefaultRetention(image, topic, config)) return holds;
     return holds.map((hold) => ({ ...hold, isUnlimited: false }));
   }

@@ -3,7 +3,6 @@ import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { configNumber } from "../../../core/config/values.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { SHARE_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Partitions } from "../../operations/partitions.ts";
@@ -14,8 +13,6 @@ import type { ShareStore } from "./share-store.ts";
 export interface BrokerSharesOptions {
   readonly config: BrokerConfig;
   readonly image: () => MetadataImage;
-  /** Whether the image is newer than this broker's start. */
-  readonly isCurrent: () => boolean;
   readonly partitions: Partitions;
   readonly traffic: Traffic;
   readonly store: ShareStore;
@@ -28,7 +25,7 @@ interface KnownSettings {
 }
 
 export function brokerShares(ports: Ports, options: BrokerSharesOptions): ShareService {
-  const { config, image, isCurrent, partitions, traffic, store } = options;
+  const { config, image, partitions, traffic, store } = options;
   const configs = new GroupConfigs(config);
   // One fetch asks for its group's settings many times, and each answer is a new object.
   let last: KnownSettings | undefined;
@@ -51,13 +48,6 @@ export function brokerShares(ports: Ports, options: BrokerSharesOptions): ShareS
     }),
     countBytesOut: (topic, bytesCount) => {
       traffic.of(topic).bytesOut += bytesCount;
-    },
-    unavailable: () => {
-      const { metadataVersion } = image();
-      // A starting broker may have an old level. It leads nothing yet, which clients retry.
-      if (metadataVersion >= SHARE_GROUPS_METADATA_VERSION || !isCurrent()) return undefined;
-      const message = `share groups need metadata.version ${SHARE_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}`;
-      return { code: "UNSUPPORTED_VERSION", message };
     },
   });
 }

@@ -1,6 +1,5 @@
 /** A new leader's read of the stored state, which first lets the previous leader store its locks. */
 import type { MetadataImage } from "../../../core/metadata/image.ts";
-import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { ShareStateReadResult, ShareStateRequest } from "../../../core/model/share-state.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { ShareStore } from "./share-store.ts";
@@ -15,17 +14,13 @@ interface ReadContext {
   readonly image: () => MetadataImage;
 }
 
-export function storesLocks({ metadataVersion }: MetadataImage): boolean {
-  return metadataVersion >= JOBS_METADATA_VERSION;
-}
-
 /** A result without an error has fenced every earlier leader. */
 export async function readState(
   { image, ports, store }: ReadContext,
   request: () => ShareStateRequest,
 ): Promise<ShareStateReadResult> {
   let untilMs: number | undefined;
-  while (storesLocks(image())) {
+  for (;;) {
     const result = await store.read({ awaitsHandover: true, ...request() });
     const { lockingBrokerEpoch } = result.state;
     if (lockingBrokerEpoch === undefined) return result;

@@ -94,10 +94,6 @@ export interface ShareResult {
   readonly lockDurationMs: number;
   /** A record with this delivery count is on its last delivery. */
   readonly deliveryCountLimit: number;
-  /** Whether a release's delay is applied. */
-  readonly keepsDelays?: boolean;
-  /** Whether a worker's locks outlive a leader change. */
-  readonly keepsLocks?: boolean;
   /** How much longer than `lockDurationMs` this member's locks last. */
   readonly lockGraceMs?: number;
   readonly paused?: boolean;

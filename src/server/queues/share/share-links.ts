@@ -24,10 +24,7 @@ import type {
 import type { PeerStream } from "../../../ports/peer-network.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { GroupApi } from "../../coordinator/groups/group-api.ts";
-import {
-  type ShareGroupCoordinator,
-  shareLevelRefusal,
-} from "../../coordinator/groups/share-group-coordinator.ts";
+import type { ShareGroupCoordinator } from "../../coordinator/groups/share-group-coordinator.ts";
 import { CallChannel, type Peers } from "../../links/call-channel.ts";
 import { MessageBatch } from "../../links/message-batch.ts";
 import type { ProduceOne, ProduceResult } from "../../operations/produce/produce-api.ts";
@@ -90,7 +87,7 @@ export class ShareLinks implements ShareStore {
   }
 
   produce(leader: BrokerId, batch: BrokerBatch): Promise<{ error: ItemError | undefined }> {
-    return this.#call(leader, batch);
+    return this.#channel.call(leader, batch);
   }
 
   /** Serves a stream that another broker opened. */
@@ -116,15 +113,7 @@ export class ShareLinks implements ShareStore {
   async #callCoordinator(request: ShareStateRequest): Promise<ShareStateReadResult> {
     const { coordinator, error } = await this.#options.groups.findCoordinator(request.groupId);
     if (coordinator === undefined) return refusedState(error as ItemError);
-    return await this.#call(coordinator.brokerId, request);
-  }
-
-  #call(brokerId: BrokerId, call: ShareCall): Promise<ShareStateReadResult> {
-    const { image, self } = this.#options;
-    // A broker of an older release does not know the channel.
-    const refusal = brokerId === self ? undefined : shareLevelRefusal(image().metadataVersion);
-    if (refusal !== undefined) return Promise.resolve(refusedState(refusal));
-    return this.#channel.call(brokerId, call);
+    return await this.#channel.call(coordinator.brokerId, request);
   }
 
   async #serve(call: ShareCall): Promise<ShareStateReadResult> {

@@ -10,7 +10,6 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { isReadOnly, mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
-import { SCHEDULES_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { SharePartitionState, ShareStateRequest } from "../../../core/model/share-state.ts";
 import { failoverStart } from "../../../core/queue/failover-start.ts";
 import type { PartitionReport } from "../../../core/queue/messages.ts";
@@ -26,7 +25,7 @@ import type { LeaderListener, ReadableReplica } from "../../replication/readable
 import { DeadLetters } from "./dead-letters.ts";
 import { LogPages } from "./log-pages.ts";
 import { PartitionWatch } from "./partition-watch.ts";
-import { readState, storesLocks } from "./read-state.ts";
+import { readState } from "./read-state.ts";
 import type { SharePartitionRequest } from "./share-api.ts";
 import type { ShareStore } from "./share-store.ts";
 
@@ -216,7 +215,7 @@ export class SharePartition implements LeaderListener {
 
   /** Before a worker gets a lock, the stored state must tell the next leader to await a handover. */
   admitWorkers(): void {
-    if (this.#lockingBrokerEpoch !== undefined || !storesLocks(this.#context.image())) return;
+    if (this.#lockingBrokerEpoch !== undefined) return;
     if (this.#current() === undefined) return;
     this.#lockingBrokerEpoch = this.#context.brokerEpoch();
     this.verify();
@@ -289,7 +288,7 @@ export class SharePartition implements LeaderListener {
     }
     const nowMs = this.#context.nowMs();
     const before = window.version;
-    const offset = window.acknowledge(owner, batches, nowMs, this.#delayClockMs());
+    const offset = window.acknowledge(owner, batches, nowMs, this.#context.ports.clock.wallMs());
     if (offset !== undefined) return Promise.resolve(notHeld(offset));
     if (window.version === before) {
       this.changed();
@@ -314,7 +313,7 @@ export class SharePartition implements LeaderListener {
     const window = this.#current();
     if (window === undefined) return;
     const before = window.version;
-    window.releaseAll(owner, this.#context.nowMs(), this.#delayClockMs());
+    window.releaseAll(owner, this.#context.nowMs(), this.#context.ports.clock.wallMs());
     if (window.version !== before) await this.#commit(window);
   }
 
@@ -322,7 +321,7 @@ export class SharePartition implements LeaderListener {
     const window = this.#window;
     if (window === undefined || this.#ended !== undefined) return;
     if (window.nextDeadlineMs <= nowMs) {
-      this.#current()?.expire(nowMs, this.#delayClockMs());
+      this.#current()?.expire(nowMs, this.#context.ports.clock.wallMs());
       this.#wake.schedule();
     }
     if (stallMs > 0) window.shortenDelays(stallMs);
@@ -431,21 +430,14 @@ export class SharePartition implements LeaderListener {
     this.#locksDueMs = Infinity;
     this.#unhurriedCount = 0;
     this.#watch.log();
-    if (!storesLocks(this.#context.image())) return window.stored();
     const { losses } = this.#watch;
     const receipts = this.#receipts.stored(this.#commits.length);
     return {
       lockingBrokerEpoch: this.#lockingBrokerEpoch,
       receipts,
       losses,
-      ...window.stored(true),
+      ...window.stored(),
     };
-  }
-
-  /** Undefined if delays cannot be stored. */
-  #delayClockMs(): number | undefined {
-    const { image, ports } = this.#context;
-    return storesDueTimes(image()) ? ports.clock.wallMs() : undefined;
   }
 
   #isReadOnly(): boolean {
@@ -690,11 +682,6 @@ export class SharePartition implements LeaderListener {
   #run(task: Promise<void>): void {
     task.catch((error: unknown) => this.#context.ports.fatal("a share partition failed", error));
   }
-}
-
-/** Below this level, a coordinator may be of a release that cannot store them. */
-export function storesDueTimes({ metadataVersion }: MetadataImage): boolean {
-  return metadataVersion >= SCHEDULES_METADATA_VERSION;
 }
 
 export function notHeld(offset: Offset): ItemError {

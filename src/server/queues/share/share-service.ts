@@ -12,7 +12,6 @@ import { lockGraceMs } from "../../../core/share-partition/settings.ts";
 import { HOLDING } from "../../../core/share-partition/suspects.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { OPENING_WAIT_MS } from "../../operations/openings.ts";
-import { storesLocks } from "./read-state.ts";
 import {
   CLOSE_SESSION_EPOCH,
   emptySharePartition,
@@ -28,14 +27,12 @@ import {
   type ShareResult,
 } from "./share-api.ts";
 import { LONGEST_WAIT_MS, ShareFetch, type ShareFetchOptions } from "./share-fetch.ts";
-import { SharePartition, storesDueTimes } from "./share-partition.ts";
+import { SharePartition } from "./share-partition.ts";
 import { SharePartitions, type SharePartitionsOptions } from "./share-partitions.ts";
 
 export interface ShareServiceOptions
   extends SharePartitionsOptions,
     Pick<ShareFetchOptions, "countBytesOut"> {
-  /** Why the cluster has no share groups, such as its `metadata.version`. */
-  readonly unavailable: () => ItemError | undefined;
   /** `group.share.max.share.sessions` */
   readonly maxSessions: number;
 }
@@ -162,7 +159,7 @@ export class ShareService implements ShareApi {
         return invalid(`${field} has ${length} characters; expected 1 to ${limit}`);
       }
     }
-    return this.#options.unavailable();
+    return undefined;
   }
 
   /** A member that opens its session again keeps its locks, as in Kafka. */
@@ -253,7 +250,6 @@ export class ShareService implements ShareApi {
     });
     if (request.sessionEpoch === CLOSE_SESSION_EPOCH) await this.#end(session);
     const partitions = await Promise.all(results);
-    const image = this.#options.image();
     return {
       error: undefined,
       lockDurationMs: settings.lockDurationMs,
@@ -261,8 +257,6 @@ export class ShareService implements ShareApi {
       deliveryCountLimit: settings.deliveryCountLimit,
       paused: settings.isPaused,
       forbidsRenewals: !settings.isRenewalEnabled,
-      keepsDelays: storesDueTimes(image),
-      keepsLocks: storesLocks(image),
       readyCount: 0,
       readyRank: undefined,
       partitions,

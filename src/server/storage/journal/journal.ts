@@ -10,12 +10,12 @@
 
 import { EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { REUSED_JOURNAL_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { type Batch, splitBatches } from "../../../core/record/batch.ts";
 import { runsOf } from "../../../core/record/runs.ts";
 import type { JournalFile } from "../../../ports/files.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { DurableMarks } from "../directory/durable-marks.ts";
+import { REUSED_JOURNAL_FORMAT } from "../directory/formats.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
 import { observeWrite } from "../log/write/write-times.ts";
 import type { ReadLimits } from "../log-api.ts";
@@ -197,7 +197,7 @@ export class Journal {
 
   /** Takes the directory's format, once that is durable. */
   setFormat(version: number): void {
-    if (version >= REUSED_JOURNAL_METADATA_VERSION) this.#spares.useGenerations();
+    if (version >= REUSED_JOURNAL_FORMAT) this.#spares.useGenerations();
   }
 
   /** Removes the files that wait for reuse if they are old, or if the disk needs their space. */

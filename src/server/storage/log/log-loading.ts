@@ -15,12 +15,12 @@
  */
 import { isErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
-import { TRANSACTIONS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { Batch } from "../../../core/record/batch.ts";
 import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { ProducerStates } from "../../../core/replica/producer-states.ts";
 import { AbortedIndex, TransactionIndex } from "../../../core/replica/transaction-index.ts";
 import type { KeyValueStore } from "../../../ports/key-value-store.ts";
+import { TRANSACTIONS_FORMAT } from "../directory/formats.ts";
 import { DELETED_SUFFIX } from "../directory/replica-names.ts";
 import type { ReplicaHead, ReplicaState, StateChange } from "../directory/replica-states.ts";
 import { continuation } from "../journal/replay.ts";
@@ -355,7 +355,7 @@ class LogLoader {
     const { directory, key: replica } = this.#context;
     const floor = abortedFloor(this.#head.logStartOffset, this.#state);
     let replaced: Offset[] = [];
-    if (directory.formatVersion >= TRANSACTIONS_METADATA_VERSION && this.#state.head) {
+    if (directory.formatVersion >= TRANSACTIONS_FORMAT && this.#state.head) {
       replaced = await directory.states.abortOffsets(replica, { from: start });
       storedAborts.obsolete = await this.#obsoleteAborts(start);
     }

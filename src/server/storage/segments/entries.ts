@@ -7,7 +7,6 @@
 import { readUint32, writeInt32 } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { RUNS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { type Batch, hasValidCrc, lastOffset, splitBatches } from "../../../core/record/batch.ts";
 import {
   asRun,
@@ -19,6 +18,7 @@ import {
 } from "../../../core/record/runs.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
 import type { Entry, WriteOperation } from "../../../ports/key-value-store.ts";
+import { RUNS_FORMAT } from "../directory/formats.ts";
 import { batchKey, keyOffset, timeKey, timeValue } from "./keys.ts";
 
 /** A batch begins with its base offset, whose first byte is 0. */
@@ -51,7 +51,7 @@ export function writeOf(
   readonly messages: number;
 } {
   const { crc32c } = ports.codecs;
-  const storesRuns = directory.formatVersion >= RUNS_METADATA_VERSION;
+  const storesRuns = directory.formatVersion >= RUNS_FORMAT;
   const times: WriteOperation[] = [];
   const entries: WriteOperation[] = [];
   let bytes = 0;

@@ -2,7 +2,6 @@
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type RemoteSettings, remoteSettingsOf } from "../../../core/metadata/remote-settings.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { RemotePart, RemotePartOwner, RemoteTier } from "../../replication/remote-part.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
@@ -15,7 +14,6 @@ export interface RemoteReaderOptions {
   readonly image: () => MetadataImage;
   /** As `MetadataBarrier.pass`. */
   readonly catchUp: () => Promise<boolean>;
-  readonly logs: { raiseFormat(version: number): Promise<void> };
 }
 
 export class RemoteReader implements RemoteTier {
@@ -58,10 +56,6 @@ export class RemoteReader implements RemoteTier {
 
   open(name: ReplicaName, owner: RemotePartOwner): RemotePart {
     return new RemotePartition(this.#store, name, owner);
-  }
-
-  markDirectories(): Promise<void> {
-    return this.#options.logs.raiseFormat(REMOTE_STORAGE_METADATA_VERSION);
   }
 
   close(): void {

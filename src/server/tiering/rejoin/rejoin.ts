@@ -163,7 +163,7 @@ async function save(
   const last = objects.at(-1);
   const footer = last && (await unlessDamaged(bucket.readFooter(name, last)));
   const markers = next.markers ?? (footer ? lostMarkers(footer) : []);
-  const lost = markersToCommit(markers, watch.image().metadataVersion);
+  const lost = markersToCommit(markers);
   draft.markers = lost.markers;
   const manifest = await draft.save(
     (kind, offset) => objectName(kind, offset, origin, ports.random.bytes(8)),

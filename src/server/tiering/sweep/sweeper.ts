@@ -9,7 +9,6 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { unknownChangesOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { catalogTopics } from "../../../core/tier/catalog.ts";
 import { hasClone, markedToken } from "../../../core/tier/clones.ts";
 import { dataFolder, keptFolder, tokenName, tokensFolder } from "../../../core/tier/keys.ts";
@@ -107,7 +106,7 @@ export class Sweeper {
     for (let intervals = 1; await this.#pause(intervals);) {
       const { metadataVersion } = this.#options.watch.image();
       intervals = 1;
-      if (this.#isStopped || metadataVersion < REMOTE_STORAGE_METADATA_VERSION) continue;
+      if (this.#isStopped || metadataVersion === 0) continue;
       try {
         await work();
         intervals = pauseIntervals;

@@ -89,12 +89,6 @@ export class PartitionCommits {
     assertLeads(this.#leader);
     if (pending !== undefined && !isCommitted(this.#watch.image(), pending)) {
       const refusal = await this.#batcher.send(pending);
-      const isStartOnly = pending.revision === this.remote?.revision;
-      if (refusal?.code === "INVALID_UPDATE_VERSION" && isStartOnly) {
-        // A controller of release 0.3.0 takes a new start only with a new revision.
-        this.#pending = { ...pending, revision: pending.revision + 1 };
-        return await this.#settled();
-      }
       if (refusal !== null) throw new OttlaError(refusal.code, refusal.message);
       await this.#watch.until((image) => this.#leader.closed || isCommitted(image, pending));
       assertLeads(this.#leader);

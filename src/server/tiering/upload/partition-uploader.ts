@@ -336,7 +336,7 @@ export class PartitionUploader {
   }
 }
 
-/** A tiered log cannot begin again without its manifest, and under a controller of 0.3.0 each DeleteRecords takes its next revision. */
+/** A tiered log cannot begin again without its manifest, and the controller refuses a revision that is already taken. */
 function isUncommittable({ remote }: Round, error: unknown): boolean {
   if (remote?.tiered !== true || !(error instanceof OttlaError)) return false;
   return error.code === "REMOTE_OBJECT_DAMAGED" || error.code === "INVALID_UPDATE_VERSION";

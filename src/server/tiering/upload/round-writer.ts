@@ -134,7 +134,7 @@ export class RoundWriter {
       const droppedEnd = await draft.dropWhile((one, bytes) => this.isDropped(round, one, bytes));
       const markers = uploads ? await this.#append(round, draft, producers) : kept?.markers;
       const { ports, watch } = this.#shared;
-      const lost = markersToCommit(markers ?? [], watch.image().metadataVersion);
+      const lost = markersToCommit(markers ?? []);
       draft.markers = lost.markers;
       draft.tieredTopic = tieredTopicOf(
         watch.image(),

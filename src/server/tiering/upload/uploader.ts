@@ -15,7 +15,6 @@ import {
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { UploadPolicy } from "../../../core/tier/upload-rules.ts";
 import type { Timer } from "../../../ports/clock.ts";
@@ -164,7 +163,6 @@ export class Uploader {
 
   async #tick(): Promise<void> {
     const partitions = [...this.partitions()];
-    if (this.#options.watch.image().metadataVersion < REMOTE_STORAGE_METADATA_VERSION) return;
     const slices = new TimeSlices(this.#ports);
     for (const partition of partitions) {
       if (this.#abort.signal.aborted) return;

@@ -9,7 +9,6 @@ import { startHttpServer } from "../../../../src/api/http/server.ts";
 import { clientOf } from "../../../../src/cli/login/saved-token.ts";
 import { HTTP_APIS } from "../../../../src/core/config/http-config.ts";
 import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
-import { TOKEN_GROUPS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { signIn, startIdentityProvider } from "../../../support/identity-provider.mjs";
 import { openLogins, PASSWORDS } from "../../server/access/login/login-fixture.ts";
 
@@ -35,7 +34,6 @@ async function open(settingsOf: (issuer: string) => Record<string, string> = () 
     ...settingsOf(provider.issuer),
   });
   closers.push(() => rmSync(directory, { recursive: true }), provider.close, fixture.close);
-  fixture.state.image = { ...fixture.state.image, metadataVersion: TOKEN_GROUPS_METADATA_VERSION };
   const apis = {
     ...fixture,
     names: HTTP_APIS,

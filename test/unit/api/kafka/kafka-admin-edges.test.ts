@@ -207,7 +207,7 @@ describe("configuration", () => {
     ]);
   });
 
-  test.each([8, 16, 32])("resource type %i is described as empty", async (resourceType) => {
+  test.each([8, 16])("resource type %i is described as empty", async (resourceType) => {
     const resources = [{ resourceType, resourceName: "1", configurationKeys: null }];
     const { results } = await granting().call("DescribeConfigs", 4, { resources });
     expect(results).toMatchObject([{ errorCode: 0, configs: [] }]);

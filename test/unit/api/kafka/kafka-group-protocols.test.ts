@@ -1,10 +1,10 @@
 /** Consumer groups, share groups and group settings, through the codec and a whole broker. */
 import { beforeAll, describe, expect, it } from "vitest";
 import { HANDLERS } from "../../../../src/api/kafka/handlers/all.ts";
-import { featuresAt, isAdvertised } from "../../../../src/api/kafka/levels.ts";
+import { shownFeatures } from "../../../../src/api/kafka/levels.ts";
 import { KafkaRequests } from "../../../../src/api/kafka/requests.ts";
 import { concatBytes } from "../../../../src/core/base/bytes.ts";
-import { API_NAMES, APIS, type ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
+import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
 import { encodeRequest, type RequestInputs } from "../../../../src/core/kafka-wire/messages.ts";
 import { ERRORS, type ErrorCode } from "../../../../src/core/model/errors.ts";
 import { emptySharePartition } from "../../../../src/server/queues/share/share-api.ts";
@@ -35,22 +35,16 @@ async function configure(groupId: string, name: string, value: string, user = "r
   return responses[0]!;
 }
 
-describe("the levels", () => {
-  it("add API keys and features", () => {
-    const added = (level: number) =>
-      API_NAMES.filter((api) => isAdvertised(api, level) && !isAdvertised(api, level - 1))
-        .map((api) => APIS[api].key)
-        .sort();
-    expect([added(4), added(5), added(6)]).toEqual([[], [68, 69], [76, 77, 78, 79, 90, 91, 92]]);
-    expect([4, 5, 6].map((level) => featuresAt(level).at(-2)?.name)).toEqual([
-      "transaction.version",
-      "group.version",
-      "share.version",
-    ]);
-    expect([10, 11].map((at) => featuresAt(at).map(({ level }) => level))).toEqual([
-      [2, 1, 1, 1],
-      [2, 1, 2, 1],
-    ]);
+describe("the features", () => {
+  it("have the same levels at every metadata.version", () => {
+    for (const level of [13, 14]) {
+      expect(shownFeatures(level).slice(0, 4)).toMatchObject([
+        { name: "transaction.version", level: 2 },
+        { name: "group.version", level: 1 },
+        { name: "share.version", level: 2 },
+        { name: "eligible.leader.replicas.version", level: 1 },
+      ]);
+    }
   });
 
   it.each([

@@ -1,4 +1,4 @@
-/** Settings that release 0.3.0 does not know stay out of a cluster that can be rolled back to it. */
+/** Settings that release 0.6.0 does not know stay out of a cluster that can be rolled back to it. */
 import { beforeAll, expect, test } from "vitest";
 import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { decideAlterConfigs } from "../../../../src/core/metadata/decide/alter-configs.ts";
@@ -13,17 +13,14 @@ let images: readonly MetadataImage[];
 
 beforeAll(async () => {
   const { bare } = await GuardedBroker.start(["t"]);
-  images = [10, 11].map((metadataVersion) => ({ ...bare.image(), metadataVersion }));
+  images = [13, 14].map((metadataVersion) => ({ ...bare.image(), metadataVersion }));
 });
 
 test.each([
-  ["topic", "errors.deadletterqueue.group.enable", "true"],
-  ["topic", "max.decompressed.message.bytes", "1000"],
-  ["topic", "remote.copy.lag.bytes", "-1"],
-  ["topic", "remote.copy.lag.ms", "0"],
-  ["group", "streams.assignor.name", "sticky"],
-  ["broker", "errors.deadletterqueue.auto.create.topics.enable", "true"],
-] as const)("the %s key %s is stored and described from level 11", (resource, key, value) => {
+  ["topic", "leader.acks.enable", "true"],
+  ["topic", "confluent.value.schema.validation", "true"],
+  ["broker", "inter.broker.removed.ids", "7"],
+] as const)("the %s key %s is stored and described from level 14", (resource, key, value) => {
   const operations = [{ key, value, operation: "set" }] as const;
   const resources = [{ resource, name: resource === "broker" ? "" : "t", operations }];
   const outcomes = images.map((image) => {
@@ -32,7 +29,7 @@ test.each([
       { resources, validateOnly: false },
       context,
     );
-    const [described] = new Configs(config, () => image).describe(resources, true);
+    const [described] = new Configs(config, () => image).describe(resources);
     return [
       reply.resources[0]?.error?.code,
       records.length,
@@ -45,8 +42,8 @@ test.each([
   ]);
 });
 
-test("a topic is created with such a key from level 11", () => {
-  const configs = { "remote.copy.lag.ms": "0" };
+test("a topic is created with such a key from level 14", () => {
+  const configs = { "leader.acks.enable": "true" };
   const topics = [
     { name: "new", partitionsCount: 1, replicationFactor: 1, assignment: [], configs },
   ];

@@ -1,7 +1,6 @@
 /** Values that Kafka allows and that are beyond what Ottla supports. */
 import { expect, test } from "vitest";
 import { groupsConfig } from "../../../../src/core/config/groups-config.ts";
-import { requireStorable } from "../../../../src/core/config/keys/levels.ts";
 import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { effectiveTopicConfig } from "../../../../src/core/config/values.ts";
 import { configWarnings, valueWarnings } from "../../../../src/core/config/warnings.ts";
@@ -32,13 +31,9 @@ test.each([
   expect(JSON.stringify(configWarnings(config))).toContain(`${key}=${value} is beyond`);
 });
 
-test("the limit itself causes no warning, and every level can store it", () => {
+test("the limit itself causes no warning", () => {
   const [key, most] = ["max.message.bytes", `${LIMITS.batchBytes}`];
   expect(valueWarnings("topic", [[key, most]])).toEqual([]);
-  expect(() => requireStorable(1, "topic", key, most)).not.toThrow();
-  expect(() => requireStorable(12, "topic", key, `${LIMITS.batchBytes + 1}`)).toThrow(
-    `would act as ${most}, needs metadata.version 13`,
-  );
 });
 
 test("a backup records the limit, which an older release can restore", () => {

@@ -1,9 +1,9 @@
 /** Tiering settings that were stored without effect must not begin to drop local records. */
 import { expect, test } from "vitest";
 import { decideAlterConfigs } from "../../../../src/core/metadata/decide/alter-configs.ts";
-import { decideUpgradeCluster } from "../../../../src/core/metadata/decide/upgrade-cluster.ts";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
+import { migrationRecords } from "../../../../src/core/metadata/migration.ts";
 import { tieringOf } from "../../../../src/core/metadata/remote-settings.ts";
 import { upgradeCluster } from "../../../../src/server/operations/admin/upgrade-cluster.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
@@ -17,7 +17,7 @@ function imageOf(metadataVersion: number, configs: Record<string, string>) {
   return {
     ...EMPTY_IMAGE,
     metadataVersion,
-    brokers: new Map([[1, { id: 1, features: [1, 9], fenced: false }]]),
+    brokers: new Map([[1, { id: 1, features: [13, 14], fenced: false }]]),
     topicIds: new Map([["t", "id"]]),
     topics: new Map([["id", { id: "id", name: "t", partitions: [] }]]),
     configs: new Map([[RESOURCE, new Map(Object.entries(configs))]]),
@@ -48,19 +48,19 @@ function altered(image, configs: Record<string, string>, node = WITH_STORE, repl
 }
 
 const OLD = imageOf(7, ASKED);
-const UPGRADED = applied(OLD, decideUpgradeCluster(OLD, { validateOnly: false }).records);
+const UPGRADED = applied(OLD, migrationRecords(OLD));
 const isTiered = (image) => tieringOf(image, "t", WITH_STORE) !== undefined;
 
-test("an upgrade tiers no topic, until its setting is set again", () => {
-  expect([UPGRADED.metadataVersion, isTiered(OLD), isTiered(UPGRADED)]).toEqual([9, false, false]);
+test("a migration tiers no topic, until its setting is set again", () => {
+  expect([UPGRADED.metadataVersion, isTiered(UPGRADED)]).toEqual([13, false]);
   expect(isTiered(altered(UPGRADED, { "retention.ms": "5000" }))).toBe(false);
   expect(isTiered(altered(UPGRADED, ASKED, WITH_STORE, true))).toBe(false);
   expect(isTiered(altered(UPGRADED, { "remote.storage.enable": "true" }))).toBe(true);
 });
 
 test("a store that is added later tiers no topic", () => {
-  expect(isTiered(altered(imageOf(9, {}), ASKED, WITHOUT_STORE))).toBe(false);
-  expect(isTiered(altered(imageOf(9, {}), ASKED))).toBe(true);
+  expect(isTiered(altered(imageOf(13, {}), ASKED, WITHOUT_STORE))).toBe(false);
+  expect(isTiered(altered(imageOf(13, {}), ASKED))).toBe(true);
 });
 
 test("a dry run of the upgrade names the topic", async () => {
@@ -68,12 +68,10 @@ test("a dry run of the upgrade names the topic", async () => {
     ports: createMemoryPorts().ports,
     config: { properties: new Map(), listeners: [] },
     barrier: { pass: async () => true },
-    image: () => OLD,
+    image: () => UPGRADED,
   };
-  const dryRun = (metadataVersion: number) =>
-    upgradeCluster(context, { metadataVersion, validateOnly: true }, 1_000);
-  expect((await dryRun(9)).dormantTieringTopics).toEqual(["t"]);
-  expect(await dryRun(8)).not.toHaveProperty("dormantTieringTopics");
+  const result = await upgradeCluster(context, { validateOnly: true }, 1_000);
+  expect(result.dormantTieringTopics).toEqual(["t"]);
 });
 
 test.each([
@@ -81,5 +79,5 @@ test.each([
   [{ "cleanup.policy": "compact" }, "cannot be tiered"],
   [{ "retention.ms": "500" }, "local.retention.ms is 1000; expected -2, or 0 to 500"],
 ])("a tiered topic refuses %j", (configs, message) => {
-  expect(() => altered(imageOf(9, ASKED), configs)).toThrow(message);
+  expect(() => altered(imageOf(13, ASKED), configs)).toThrow(message);
 });

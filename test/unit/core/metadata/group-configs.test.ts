@@ -3,9 +3,8 @@ import { decideAlterConfigs } from "../../../../src/core/metadata/decide/alter-c
 import { MetadataDelta } from "../../../../src/core/metadata/delta.ts";
 import { GroupConfigs } from "../../../../src/core/metadata/group-configs.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/core/metadata/image.ts";
-import { checkRecordLevels } from "../../../../src/core/metadata/record-codec.ts";
 
-const IMAGE: MetadataImage = { ...EMPTY_IMAGE, metadataVersion: 5 };
+const IMAGE: MetadataImage = { ...EMPTY_IMAGE, metadataVersion: 13 };
 const properties = new Map<string, string>();
 
 function alter(settings: Record<string, string>, image = IMAGE, name = "g") {
@@ -22,22 +21,13 @@ function alter(settings: Record<string, string>, image = IMAGE, name = "g") {
   return { records, error: reply.resources[0]?.error, image: delta.apply(1, 1) };
 }
 
-test("below level 5 nothing is stored", () => {
-  const settings = { "share.auto.offset.reset": "earliest" };
-  const refused = alter(settings, { ...IMAGE, metadataVersion: 4 });
-  expect(refused).toMatchObject({ records: [], error: { code: "UNSUPPORTED_VERSION" } });
-  expect(() => checkRecordLevels(alter(settings).records, 4)).toThrow(/metadata.version 5/);
-});
-
 test.each([
   ["share.paused", "true"],
   ["share.retry.backoff.ms", "100"],
   ["share.delivery.count.limit", "1"],
   ["share.delivery.count.limit", "50"],
-])("%s=%s waits for level 10, because older brokers would not apply it", (key, value) => {
-  const refused = alter({ [key]: value }, { ...IMAGE, metadataVersion: 9 });
-  expect(refused).toMatchObject({ records: [], error: { code: "UNSUPPORTED_VERSION" } });
-  expect(alter({ [key]: value }, { ...IMAGE, metadataVersion: 10 }).records).toHaveLength(1);
+])("%s=%s is stored", (key, value) => {
+  expect(alter({ [key]: value }).records).toHaveLength(1);
 });
 
 test("an override beats the broker's value, for its group only", () => {

@@ -112,15 +112,10 @@ beforeEach(() => {
   create("t", 8);
 });
 
-it("stores a machine only from level 12, and then without a restart", () => {
-  cluster.image = { ...cluster.image, metadataVersion: 11 };
+it("stores a machine that a heartbeat reports, without a restart", () => {
   start(41);
   const broker = () => cluster.image.brokers.get(41)!;
   const heartbeat = { brokerId: 41, brokerEpoch: broker().epoch, machine: "m4" };
-  expect([machineOf(broker()), decideLabels(cluster.image, heartbeat)]).toEqual(["host", []]);
-  fence(11);
-  expect(repair()).toBe("metadata-version");
-  cluster.image = { ...cluster.image, metadataVersion: 12 };
   cluster.apply(decideLabels(cluster.image, heartbeat));
   expect([machineOf(broker()), decideLabels(cluster.image, heartbeat)]).toEqual(["m4", []]);
 });

@@ -61,7 +61,7 @@ test.each([
   expect(image.topicIds).toEqual(new Map(names.map((name, at) => [name, RESERVED[at]])));
   expect(new Set(image.configs.keys())).toEqual(new Set(names.map((name) => `topic:${name}`)));
   const protectedNames = [...image.acls.values()].map(({ resourceName }) => resourceName);
-  expect(protectedNames.toSorted()).toEqual(names.toSorted());
+  expect(new Set(protectedNames)).toEqual(new Set(names));
   for (const name of names) expect(isTieredTopic(image, name)).toBe(level >= 9);
 });
 

@@ -12,12 +12,8 @@ import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/de
 import { topicByName } from "../../../../src/core/metadata/image.ts";
 import type { FollowedTopic, MirrorReport } from "../../../../src/core/metadata/mirrors.ts";
 import { hasCopiedRecords } from "../../../../src/core/metadata/origins.ts";
-import {
-  checkRecordLevels,
-  decodeRecords,
-  encodeRecords,
-} from "../../../../src/core/metadata/record-codec.ts";
-import { decideRequest, parseRequest } from "../../../../src/server/controller/decisions.ts";
+import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
+import { parseRequest } from "../../../../src/server/controller/decisions.ts";
 import { recoverImage } from "../../../../src/server/recovery/recovered-image.ts";
 import { MetadataCluster } from "../../../support/metadata-cluster.ts";
 
@@ -212,14 +208,10 @@ test("the log, a snapshot and a recovery keep the marks", () => {
   );
 });
 
-test("a bad value or an old metadata.version is named", () => {
+test("a bad value is named", () => {
   const topics = [{ ...WANTED, sourceEpoch: 2 ** 31 }];
   expect(() => parseRequest("follow-topics", { topics })).toThrow("topics[0].sourceEpoch is");
   expect(() => parseRequest("switch-mirrors", { action: "x" })).toThrow("promote or failover");
-  const { context, image } = controller().cluster;
-  expect(() =>
-    decideRequest("report-mirrors", { ...image, metadataVersion: 10 }, { reports: [] }, context),
-  ).toThrow("mirroring needs metadata.version 11");
 });
 
 test("no time of an unconfirmed clock gets into a mirror's mark", () => {
@@ -252,13 +244,6 @@ test("origins are stored from level 12, and an override holds even if the source
     origins: { "retention.ms": "inherited" },
     overrides,
   };
-  const older = { ...cluster.image, metadataVersion: 11 };
-  const { records } = decideFollowTopics(
-    older,
-    { topics: [wanted], validateOnly: false },
-    cluster.context,
-  );
-  expect(() => checkRecordLevels(records, 11)).not.toThrow();
   follow(wanted);
   follow({ settings: { "retention.ms": "5" } });
   expect(settings()).toEqual(overrides);

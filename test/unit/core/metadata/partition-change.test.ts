@@ -53,36 +53,25 @@ test.each([
   expect(logEndsOf(reports).pending(AT, OFFLINE, (id) => unfenced.includes(id))).toEqual(expected);
 });
 
-describe("at level 12, while broker 3 has not reported its log end", () => {
+describe("while broker 3 has not reported its log end", () => {
   const logEnds = logEndsOf({ 2: [5, 10] });
-  const imageWith = (levelOfThree: number) => {
-    const broker = (id: number, level: number) =>
-      [id, { id, fenced: false, features: [1, level] }] as const;
-    return {
-      ...EMPTY_IMAGE,
-      metadataVersion: 12,
-      brokers: new Map([broker(2, 13), broker(3, levelOfThree)]),
-      topics: new Map([["t", { id: "t", name: "orders", partitions: [OFFLINE] }]]),
-      topicIds: new Map([["orders", "t"]]),
-    } as unknown as MetadataImage;
-  };
+  const image = {
+    ...EMPTY_IMAGE,
+    metadataVersion: 13,
+    brokers: new Map([2, 3].map((id) => [id, { id, fenced: false }])),
+    topics: new Map([["t", { id: "t", name: "orders", partitions: [OFFLINE] }]]),
+    topicIds: new Map([["orders", "t"]]),
+  } as unknown as MetadataImage;
 
-  test.each([
-    [12, "upgrade it, or stop every replica except the one to elect"],
-    [13, "try again in a few seconds"],
-  ])("a requested election is refused if it supports level %i", (level, advice) => {
+  test("a requested election is refused", () => {
     const request = { type: "unclean", partitions: null } as const;
-    const decision = decideElectLeaders(imageWith(level), request, { logEnds: () => logEnds });
+    const decision = decideElectLeaders(image, request, { logEnds: () => logEnds });
     expect(decision.records).toEqual([]);
-    expect(decision.reply.partitions[0]?.error?.message).toContain(advice);
+    expect(decision.reply.partitions[0]?.error?.message).toContain("try again in a few seconds");
   });
 
-  test("the topic setting waits only for a broker that can report", () => {
+  test("the topic setting waits for the report", () => {
     const properties = new Map([["unclean.leader.election.enable", "true"]]);
-    const elect = (image: MetadataImage, ends = logEnds) =>
-      decideReconcile(image, properties, [...image.topics.values()], ends);
-    expect(elect(imageWith(12), logEndsOf({ 2: [5, 0] }))).toMatchObject([{ leader: 3 }]);
-    expect(elect(imageWith(12))).toMatchObject([{ leader: 2, unclean: true }]);
-    expect(elect(imageWith(13))).toEqual([]);
+    expect(decideReconcile(image, properties, [...image.topics.values()], logEnds)).toEqual([]);
   });
 });

@@ -15,7 +15,6 @@ import { decideDeleteTopics } from "../../../../src/core/metadata/decide/topics/
 import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/delta.ts";
 import type { StartReassignment } from "../../../../src/core/metadata/reassignment-commands.ts";
 import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
-import { decideRequest } from "../../../../src/server/controller/decisions.ts";
 import { MetadataCluster } from "../../../support/metadata-cluster.ts";
 
 let cluster: MetadataCluster;
@@ -189,13 +188,6 @@ it("leaves a reassignment outside a job unchecked, as Kafka does", () => {
   const request = { partitions, allowReplicationFactorChange: true };
   const reply = cluster.run((image) => decideReassignPartitions(image, request));
   expect(reply.partitions).toMatchObject([{ error: null }]);
-});
-
-it("needs metadata.version 7", () => {
-  const image = { ...cluster.image, metadataVersion: 6 };
-  expect(() => decideRequest("start-reassignment", image, REQUEST, cluster.context)).toThrow(
-    "cluster upgrade",
-  );
 });
 
 it("is the same after a replay of the log and of a snapshot", () => {

@@ -53,21 +53,21 @@ describe("metadata records as bytes", () => {
 });
 
 describe("a field that is newer than its record", () => {
-  const old = { type: "broker-change", brokerId: 1, brokerEpoch: 2, fenced: true } as const;
-  const record = { machine: "m", ...old };
+  const old = { type: "counters", lastBrokerEpoch: 1, uncleanElectionsCount: 2 } as const;
+  const record = { lastCreatedMs: 5, ...old };
 
   it("is written last", () => {
-    expect(text(encodeRecords([record]))).toContain('"fenced":true,"machine":"m"}');
+    expect(text(encodeRecords([record]))).toContain('"uncleanElectionsCount":2,"lastCreatedMs":5}');
     expect(decodeRecords(encodeRecords([record]))).toEqual([record]);
   });
 
   it("is refused below its level", () => {
-    expect(() => checkRecordLevels([record], 11)).toThrow("a machine needs metadata.version 12");
-    expect(() => checkRecordLevels([record], 12)).not.toThrow();
-    expect(() => checkRecordLevels([old], 1)).not.toThrow();
+    expect(() => checkRecordLevels([record], 13)).toThrow("time needs metadata.version 14");
+    expect(() => checkRecordLevels([record], 14)).not.toThrow();
+    expect(() => checkRecordLevels([old], 13)).not.toThrow();
   });
 
   it("can be left out below its level", () => {
-    expect([storableAt(11, record), storableAt(12, record)]).toEqual([old, record]);
+    expect([storableAt(13, record), storableAt(14, record)]).toEqual([old, record]);
   });
 });

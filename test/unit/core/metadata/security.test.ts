@@ -9,7 +9,6 @@ import {
   recordsToImage,
 } from "../../../../src/core/metadata/delta.ts";
 import {
-  checkRecordLevels,
   decodeRecords,
   encodeInEntries,
   encodeRecords,
@@ -53,20 +52,12 @@ class Cluster {
   }
 }
 
-test("below level 4 nothing is stored", () => {
-  expect(() => new Cluster(3).ask("create-acls", { acls: [ACL] })).toThrow(/cluster upgrade/);
-  expect(() => checkRecordLevels([{ type: "acl", ...ACL }], 3)).toThrow(/metadata.version 4/);
-});
-
-test("marks a Deny that was last added by hand, from level 13", () => {
+test("marks a Deny that was last added by hand", () => {
   const deny = { ...ACL, permission: "deny" } as const;
   const byHand = { acls: [deny, ACL].map((acl) => ({ ...acl, isManual: true })) };
   const marks = ({ image }: Cluster) => [...image.acls.values()].map(({ isManual }) => isManual);
-  const [older, cluster] = [new Cluster(12), new Cluster(13)];
-  older.ask("create-acls", byHand);
-  expect(marks(older)).toEqual([undefined, undefined]);
-  const { records } = cluster.ask("create-acls", byHand);
-  expect(() => checkRecordLevels(records, 12)).toThrow(/metadata.version 13/);
+  const cluster = new Cluster(13);
+  cluster.ask("create-acls", byHand);
   expect(marks(cluster)).toEqual([true, undefined]);
   expect(cluster.ask("create-acls", byHand).records).toEqual([]);
   cluster.ask("create-acls", { acls: [deny] });

@@ -7,11 +7,7 @@ import type {
 import { itemErrorOf } from "../../../../src/core/metadata/decide/decision.ts";
 import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/delta.ts";
 import { topicByName } from "../../../../src/core/metadata/image.ts";
-import {
-  checkRecordLevels,
-  decodeRecords,
-  encodeRecords,
-} from "../../../../src/core/metadata/record-codec.ts";
+import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
 import type { TopicLimitAlteration } from "../../../../src/core/model/topic-limits.ts";
 import { NO_SETTINGS } from "../../../../src/server/backup/restore/core/plan.ts";
 import { decideRequest } from "../../../../src/server/controller/decisions.ts";
@@ -75,7 +71,6 @@ test("a change keeps the rules that it does not name, and a snapshot has them", 
   expect([...recordsToImage(records, 1, 1).topicLimits.values()]).toEqual([
     { prefix: "a", maxPartitions: 0, deletionProtection: true },
   ]);
-  expect(() => checkRecordLevels(cluster.records.slice(-1), 11)).toThrow("metadata.version 12");
   limit({ maxPartitions: null, deletionProtection: false });
   expect(cluster.image.topicLimits.size).toBe(0);
 });

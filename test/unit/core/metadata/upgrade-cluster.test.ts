@@ -42,16 +42,16 @@ test.each([
 
 test.each([
   [
-    "metadata.version",
+    "ottla.metadata.version",
     3,
-    { errorCode: 0, results: [{ feature: "metadata.version", errorCode: 0 }] },
+    { errorCode: 0, results: [{ feature: "ottla.metadata.version", errorCode: 0 }] },
   ],
   ["metadata.version", 30, { errorCode: 95, results: [] }],
   ["group.version", 3, { errorCode: 95, results: [] }],
 ])("UpdateFeatures of %s to %i", async (feature, maxVersionLevel, expected) => {
   const broker = {
     refusal: () => undefined,
-    image: () => ({ metadataVersion: 1 }),
+    image: () => ({ metadataVersion: 13 }),
     upgradeCluster: async (request) => decideUpgradeCluster(imageOf(3), request).reply,
   };
   const request = {
@@ -65,6 +65,7 @@ test.each([
 test.each([
   ["ottla.metadata.version", 3, {}, 0, [3]],
   ["metadata.version", 33, {}, 0, []],
+  ["metadata.version", 3, {}, 95, []],
   ["metadata.version", 34, {}, 95, []],
   ["metadata.version", 3, { upgradeType: 2 }, 95, []],
   ["metadata.version", 3, { allowDowngrade: true }, 95, []],
@@ -74,7 +75,7 @@ test.each([
     const raised = [];
     const broker = {
       refusal: () => undefined,
-      image: () => ({ metadataVersion: 1 }),
+      image: () => ({ metadataVersion: 13 }),
       upgradeCluster: async ({ metadataVersion }) => raised.push(metadataVersion),
     };
     const request = { featureUpdates: [{ feature, maxVersionLevel, ...how }], timeoutMs: 1 };
@@ -82,21 +83,6 @@ test.each([
     expect(raised).toEqual(expected);
   },
 );
-
-test("refuses level 2 while a user's topic is named __transaction_state", () => {
-  const topicIds = new Map([["__transaction_state", "an id"]]);
-  expect(() => decide({ ...imageOf(2, 2), metadataVersion: 1, topicIds })).toThrow(
-    "reserves the topic name __transaction_state; delete the topic first",
-  );
-  expect(decide({ ...imageOf(3, 3), topicIds }).records).toMatchObject([{ level: 3 }]);
-});
-
-test("refuses level 10 while a user's topic is named __scheduled", () => {
-  const topicIds = new Map([["__scheduled", "an id"]]);
-  expect(() => decide({ ...imageOf(10, 10), metadataVersion: 9, topicIds })).toThrow(
-    "reserves the topic name __scheduled; delete the topic first",
-  );
-});
 
 test.each([
   [3_000, { metadataVersion: 3 }],
@@ -118,7 +104,3 @@ test.each([
     dispose();
   },
 );
-
-test("names inter.broker.tls if a broker stops at level 7", () => {
-  expect(() => decide(imageOf(8, 7, 8))).toThrow(/broker 2 supports 1 to 7\. .*inter\.broker\.tls/);
-});

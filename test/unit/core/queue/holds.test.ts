@@ -1,12 +1,7 @@
 import { expect, test } from "vitest";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { retentionHoldOf } from "../../../../src/core/config/group-config.ts";
-import {
-  checkExcludable,
-  EXCLUDED_GROUPS,
-  isExcluded,
-} from "../../../../src/core/config/hold-exclusions.ts";
-import { levelOfKey } from "../../../../src/core/config/keys/levels.ts";
+import { checkExcludable, isExcluded } from "../../../../src/core/config/hold-exclusions.ts";
 import { longestDelayOf } from "../../../../src/core/group/share/longest-delay.ts";
 import { hasDefaultRetention } from "../../../../src/core/metadata/default-retention.ts";
 import { EMPTY_IMAGE, type TopicImage } from "../../../../src/core/metadata/image.ts";
@@ -120,7 +115,6 @@ test("a topic excludes groups by id or prefix, and an id cannot stand for others
   expect(excluded).toEqual(["a", "b.q"]);
   expect([isExcluded("*", "c"), isExcluded(undefined, "c")]).toEqual([true, false]);
   for (const id of ["b,*", "b*", " b"]) expect(() => checkExcludable(id)).toThrow("cannot list");
-  expect(levelOfKey(EXCLUDED_GROUPS)).toBe(13);
 });
 
 test("every queue has a hold, within the broker's maximum", () => {

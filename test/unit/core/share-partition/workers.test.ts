@@ -23,7 +23,7 @@ test.each([1, 2, 5])(
       if (!isPoisoned) continue;
       deathsCount++;
       window.releaseAll("a", 0);
-      window = windowOver(log, { deliveryCountLimit }, window.stored(true));
+      window = windowOver(log, { deliveryCountLimit }, window.stored());
     }
     expect(window.deadRanges(Infinity)).toMatchObject([{ first: 23, last: 23 }]);
     expect(deathsCount).toBe(5);
@@ -55,7 +55,7 @@ test("records that never start spend nothing, however often their workers die or
 test("a postponed record keeps its only attempt, and its delay under a new leader", () => {
   const first = windowOver(log, { deliveryCountLimit: 1 });
   first.acknowledge("a", as(release, take(first, 1), { isUncounted: true, delayMs: 500 }), 0, 0);
-  const next = windowOver(log, { deliveryCountLimit: 1 }, first.stored(true));
+  const next = windowOver(log, { deliveryCountLimit: 1 }, first.stored());
   expect(take(next, 1)).toMatchObject([{ firstOffset: 1 }]);
   next.endDelays(500);
   expect(take(next, 1)).toMatchObject([{ firstOffset: 0, deliveryCount: 1 }]);
@@ -72,11 +72,12 @@ test("an unsettled record waits for the group's backoff, and keeps its count if 
 
 test("locks are stored in a new version of the record, and only they need it", () => {
   const window = windowOver(log);
+  const withoutLocks = window.stored();
   for (const owner of ["a", "b", "c"]) take(window, 2, owner);
   window.acknowledge("a", as(start, take(window)), 0);
   window.releaseAll("c");
-  const withLocks = { ...window.stored(true), lockingBrokerEpoch: 7, receipts: [2 ** 53 - 1] };
-  for (const [version, state] of [window.stored(), withLocks].entries()) {
+  const withLocks = { ...window.stored(), lockingBrokerEpoch: 7, receipts: [2 ** 53 - 1] };
+  for (const [version, state] of [withoutLocks, withLocks].entries()) {
     const value = { stateEpoch: 1, leaderEpoch: 1, sequence: 1, state };
     const record = stateRecord({ groupId: "g", topicId: "id", partition: 0 }, value);
     expect(decodeShareRecord(record.key as Uint8Array, record.value)?.value).toEqual(value);
@@ -121,7 +122,7 @@ test.each([1, 3, 5])("with %i attempts, a record runs alone after four deaths", 
   let window = windowOver(log, settings);
   const sizes: number[] = [];
   while (window.archivingCount === 0) {
-    window = windowOver(log, settings, window.stored(true));
+    window = windowOver(log, settings, window.stored());
     window.acknowledge("a", as(start, take(window, 32)), 0);
     sizes.push(window.lockedCount);
     window.releaseAll("a", 6_000);
@@ -148,7 +149,7 @@ test.each([
 test("a release of a later delivery counts as that one, at a leader that knows only the first", () => {
   const old = windowOver(log);
   const first = take(old, 1);
-  const stored = old.stored(true);
+  const stored = old.stored();
   old.acknowledge("a", as(release, first), 0);
   const second = take(old, 1);
   const next = windowOver(log, {}, stored);

@@ -185,22 +185,22 @@ describe("a backup in the metadata", () => {
     expect(backupsOf(recordsToImage(records, 9, 1)).running?.id).toBe("a");
   });
 
-  test("is refused below its metadata.version, and while the whole cluster is restored", () => {
-    const old = { ...new MetadataCluster().image, metadataVersion: 8 };
-    expect(() => start(old, "a")).toThrow(/metadata\.version/);
+  test("is refused while the whole cluster is restored", () => {
     expect(() => start(whileRestoring(null), "a")).toThrow(/being restored/);
     expect(start(whileRestoring("restored"), "a")).toHaveLength(1);
   });
 });
 
 test.each([
-  [["a", "a", "b"], 11, ["a", "b"]],
-  [["a", undefined], 11, undefined],
-  [["a", "coordinators"], 11, undefined],
-  [["a"], 10, undefined],
-])("problems in %j at level %i are confined to %j", (ids, metadataVersion, expected) => {
+  [
+    ["a", "a", "b"],
+    ["a", "b"],
+  ],
+  [["a", undefined], undefined],
+  [["a", "coordinators"], undefined],
+])("problems in %j are confined to %j", (ids, expected) => {
   const topicIds = new Map([["__transaction_state", "coordinators"]]);
-  const image = { ...new MetadataCluster().image, metadataVersion, topicIds };
+  const image = { ...new MetadataCluster().image, topicIds };
   const problems = ids.map((topicId) => ({ kind: "lost", text: "", topicId }) as const);
   expect(incompleteTopics(problems, image)).toEqual(expected);
 });

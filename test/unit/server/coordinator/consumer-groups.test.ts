@@ -5,7 +5,7 @@ import { GroupCluster, groupImage } from "./group-cluster.ts";
 
 const JOIN = { rebalanceTimeoutMs: 1_000, subscribedTopicNames: [], ownedPartitions: [] };
 
-async function start(metadataVersion = 5) {
+async function start(metadataVersion = 13) {
   const groups = await GroupCluster.start({}, groupImage({}, { metadataVersion }));
   const coordinator = groups.coordinatorOf(1);
   const join = (change: Partial<ConsumerGroupHeartbeat> = {}) =>
@@ -13,14 +13,8 @@ async function start(metadataVersion = 5) {
   return { groups, coordinator, join };
 }
 
-test("a heartbeat is refused below metadata.version 5", async () => {
-  const { coordinator, join } = await start(4);
-  expect((await join()).error?.code).toBe("UNSUPPORTED_VERSION");
-  expect(coordinator.listGroups({ states: [] }).groups).toEqual([]);
-});
-
-test("a broker with an old metadata.version sends members on to the coordinator", async () => {
-  const { groups } = await start(4);
+test("a broker that is not the coordinator sends members on", async () => {
+  const { groups } = await start();
   const { error } = await groups.coordinatorOf(2).consumerGroupHeartbeat(heartbeatOf(JOIN));
   expect(error?.code).toBe("NOT_COORDINATOR");
 });

@@ -269,7 +269,7 @@ test.each([
 
 /** An image in which a transactional producer has caused `__transaction_state` to be created. */
 function withTransactions(state: Parameters<typeof groupImage>[0] = {}) {
-  const image = groupImage(state, { metadataVersion: 2 });
+  const image = groupImage(state, { metadataVersion: 13 });
   return { ...image, topicIds: new Map([...image.topicIds, ["__transaction_state", "state-id"]]) };
 }
 

@@ -252,8 +252,8 @@ test("the settings take Confluent's values, and need level 14", () => {
     effectiveTopicConfig({ topic: new Map(entries), properties: new Map() }).schemaDemand;
   expect(demandOf(Object.entries(settings))).toEqual({ value: "RecordNameStrategy" });
   expect(demandOf(Object.entries(settings).slice(1))).toBeUndefined();
-  for (const [key, value] of Object.entries(settings)) {
-    expect(() => requireStorable(13, "topic", key, value)).toThrow("needs metadata.version 14");
-    requireStorable(14, "topic", key, value);
+  for (const key of Object.keys(settings)) {
+    expect(() => requireStorable(13, key)).toThrow("needs metadata.version 14");
+    requireStorable(14, key);
   }
 });

@@ -24,7 +24,7 @@ let markers: MarkerWriter;
 let asked: { readonly request: VerifyPartition; readonly answer: (one: Verification) => void }[];
 
 beforeEach(async () => {
-  fixture = await BrokerFixture.start(image([partition()], { metadataVersion: 2 }));
+  fixture = await BrokerFixture.start(image([partition()], { metadataVersion: 13 }));
   const { demands, partitions, ports, traffic } = fixture;
   asked = [];
   const permissions = new Permissions(ports.timers, {
@@ -77,7 +77,7 @@ test("a marker waits for the metadata of its leader epoch", async () => {
   });
   const marked = mark({ leaderEpoch: 2 });
   await fixture.publish(
-    image([partition({ leaderEpoch: 2, partitionEpoch: 2 })], { metadataVersion: 2 }),
+    image([partition({ leaderEpoch: 2, partitionEpoch: 2 })], { metadataVersion: 13 }),
   );
   pass(true);
   expect(await codeOf(marked)).toBe("ok");
@@ -102,7 +102,7 @@ test.each([
 ] as const)("a marker is written although batches get %s", async (code, config) => {
   await openTransaction();
   fixture.cluster.config = { ...fixture.cluster.config, ...config };
-  await fixture.publish(image([partition()], { metadataVersion: 2 }));
+  await fixture.publish(image([partition()], { metadataVersion: 13 }));
   expect(await codeOf(send(1))).toBe(code);
   expect(await codeOf(mark())).toBe("ok");
   expect(fixture.cluster.log(1).logEndOffset).toBe(2);
@@ -218,13 +218,6 @@ describe("a transaction's first batch", () => {
   test("is refused without a producer id", async () => {
     expect(await codeOf(send(0, { producerId: -1 }))).toBe("INVALID_RECORD");
   });
-});
-
-test("neither batches nor markers are written below metadata.version 2", async () => {
-  fixture.image = { ...fixture.image, metadataVersion: 1 };
-  expect(await codeOf(send(0))).toBe("UNSUPPORTED_VERSION");
-  expect(await codeOf(mark())).toBe("UNSUPPORTED_VERSION");
-  expect(fixture.cluster.log(1).logEndOffset).toBe(0);
 });
 
 describe("a marker", () => {

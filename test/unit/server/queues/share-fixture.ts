@@ -62,7 +62,6 @@ export class ShareFixture {
         settingsOf: () => this.settings,
         brokerEpoch: () => 1,
         maxSessions: 4,
-        unavailable: () => undefined,
         countBytesOut: () => undefined,
       },
     );

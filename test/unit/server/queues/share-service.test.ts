@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { SCHEDULES_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { readBatchHeader, writeBatchHeader } from "../../../../src/core/record/batch.ts";
 import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
 import type { SimMeter } from "../../../../src/simulation/world/sim-meter.ts";
@@ -102,10 +101,6 @@ test("a stall uses up no lock", async () => {
 });
 
 test("a stall counts towards a retry's delay", async () => {
-  await share.broker.publish({
-    ...share.broker.image,
-    metadataVersion: SCHEDULES_METADATA_VERSION,
-  });
   set({ retryBackoffMs: 125_000 });
   await share.produce(1);
   await a.fetch();
@@ -262,7 +257,7 @@ describe("dead letters", () => {
     share.produceError = () => undefined;
     expect(await b.fetch()).toBe("");
     expect(share.letters.map(({ message }) => message)).toEqual(["bad", "bad", "bad"]);
-    expect(share.state).toEqual({ startOffset: 3, ranges: [] });
+    expect(share.state).toMatchObject({ startOffset: 3, ranges: [] });
   });
 
   test("wait for a missing topic", async () => {

@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { JOBS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
 import { OFFER_MS } from "../../../../src/core/share-partition/offers.ts";
 import { UNHURRIED_MS } from "../../../../src/server/queues/share/share-partition.ts";
@@ -10,12 +9,9 @@ const WATCH = { isWatch: true, maxRecords: 1, maxWaitMs: 30_000 };
 
 let share: ShareFixture;
 const worker = (id: string) => share.member(id, "User:ann", true);
-const setLevel = (metadataVersion: number) =>
-  share.broker.publish({ ...share.broker.image, metadataVersion });
 
 beforeEach(async () => {
   share = await ShareFixture.start();
-  await setLevel(JOBS_METADATA_VERSION);
 });
 
 test("one record wakes one watch, and another if the first member does not fetch", async () => {
@@ -71,17 +67,6 @@ test("a broker that stops without a successor stores its locks, and releases non
     lockingBrokerEpoch: undefined,
     ranges: [{ lock: { isStarted: false } }],
   });
-});
-
-test("below the level, nothing new is stored", async () => {
-  await setLevel(JOBS_METADATA_VERSION - 1);
-  await share.produce(2);
-  const a = worker("a");
-  await a.fetch({ maxRecords: 1 });
-  await worker("b").fetch();
-  a.connection.close();
-  await share.run(500);
-  expect(share.state).toEqual({ startOffset: 0, ranges: [] });
 });
 
 test("only a worker starts records, and its id is short", async () => {

@@ -119,11 +119,8 @@ it("is unconfirmed from the start, before the clock check has passed", () => {
   expect(own.isUnconfirmed).toBe(false);
 });
 
-it("awaits no confirmation from an older release, or from nodes that were removed", () => {
-  const { own, links } = cluster(2);
-  own.awaitConfirmation(300_000);
-  links[0].here.receive(1, {});
-  expect(own.isUnconfirmed).toBe(false);
+it("awaits no confirmation from nodes that were removed", () => {
+  const { own } = cluster(2);
   own.awaitConfirmation(300_000);
   own.isOnlyNode = () => true;
   expect(own.isUnconfirmed).toBe(false);

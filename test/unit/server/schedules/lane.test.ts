@@ -190,7 +190,7 @@ describe("a claim", () => {
   test("ends each record, and counts a next occurrence from now", () => {
     const { changes, dueTimes } = draftClaim([record(1), record(2, { cron: "c" }), record(3)], {
       nowMs: 500,
-      metadataVersion: 11,
+      metadataVersion: 13,
       calendar: { next: (_cron, _zone, afterMs) => afterMs + 60 },
     });
     expect(changes.map(([, value]) => value && unpack<Timing>(value).head.dueMs)).toEqual([

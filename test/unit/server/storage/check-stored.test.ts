@@ -1,6 +1,6 @@
 // The scrubber's reads of a log that is in use.
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { RUNS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
+import { RUNS_FORMAT } from "../../../../src/server/storage/directory/formats.ts";
 import type { LevelPartitionLog } from "../../../../src/server/storage/log/level-partition-log.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
@@ -15,7 +15,7 @@ let log: LevelPartitionLog;
 
 async function start(): Promise<void> {
   logs = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
-  await logs.raiseFormat(RUNS_METADATA_VERSION);
+  await logs.raiseFormat(RUNS_FORMAT);
   await logs.recover();
   log = (await logs.open(REPLICA, CONFIG)) as LevelPartitionLog;
 }

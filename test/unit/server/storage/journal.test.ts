@@ -2,13 +2,13 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { concatBytes, utf8 } from "../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../src/core/base/prng.ts";
 import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
-import {
-  JOURNAL_METADATA_VERSION,
-  REUSED_JOURNAL_METADATA_VERSION,
-} from "../../../../src/core/model/metadata-version.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
 import { encodeChecked } from "../../../../src/server/storage/directory/checked-value.ts";
 import { DurableMarks } from "../../../../src/server/storage/directory/durable-marks.ts";
+import {
+  JOURNAL_FORMAT,
+  REUSED_JOURNAL_FORMAT,
+} from "../../../../src/server/storage/directory/formats.ts";
 import { parseFileName } from "../../../../src/server/storage/journal/file-names.ts";
 import { decodeFrames, encodeFrame } from "../../../../src/server/storage/journal/frames.ts";
 import { SpareFiles } from "../../../../src/server/storage/journal/spare-files.ts";
@@ -36,7 +36,7 @@ const TICKS_MS = 2_500;
 let memory: MemoryPorts;
 let format: number;
 beforeEach(() => {
-  format = REUSED_JOURNAL_METADATA_VERSION;
+  format = REUSED_JOURNAL_FORMAT;
   memory = createMemoryPorts();
 });
 afterEach(() => memory.dispose());
@@ -153,7 +153,7 @@ describe("writing", () => {
 
   test("there is no journal below format 3, with a limit of 0, or without fsync", async () => {
     const old = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
-    await old.raiseFormat(JOURNAL_METADATA_VERSION - 1);
+    await old.raiseFormat(JOURNAL_FORMAT - 1);
     await written(old, 1);
     await written(await restart(0), 1);
     await written(await restart(), 1, { flushMessages: 1_000 });
@@ -297,12 +297,12 @@ describe("reuse", () => {
   });
 
   test("begins with format 11", async () => {
-    format = REUSED_JOURNAL_METADATA_VERSION - 1;
+    format = REUSED_JOURNAL_FORMAT - 1;
     const logs = await start(LIMIT);
     await churn(logs);
     expect(staleCount()).toBe(0);
     expect(memory.node.disk.list(JOURNAL).join("")).toMatch(/^\d+$/);
-    await logs.raiseFormat(REUSED_JOURNAL_METADATA_VERSION);
+    await logs.raiseFormat(REUSED_JOURNAL_FORMAT);
     await churn(logs);
     expect(staleCount()).toBeGreaterThan(0);
     for await (const found of verifyDirectory(memory.restart("crash"), "/data")) {
@@ -646,10 +646,10 @@ test.each(upTo(12))(
     const appended: Batch[][] = [[], [], [], []];
     const identities = (batches: readonly Batch[]) =>
       batches.map(({ header }) => [header.baseOffset, header.leaderEpoch, header.crc]);
-    if (seed % 2 === 0) format = JOURNAL_METADATA_VERSION;
+    if (seed % 2 === 0) format = JOURNAL_FORMAT;
     let logs = await start(size());
     for (let step = 0; step < 250; step++) {
-      if (step === 150) await logs.raiseFormat(REUSED_JOURNAL_METADATA_VERSION);
+      if (step === 150) await logs.raiseFormat(REUSED_JOURNAL_FORMAT);
       const partition = prng.below(appended.length);
       const batches = appended[partition]!;
       const log = await logs.open(replica(partition), config);

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { levelStores } from "../../../../src/adapters/leveldb/level-stores.ts";
-import { JOURNAL_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
+import { JOURNAL_FORMAT } from "../../../../src/server/storage/directory/formats.ts";
 import { defaultJournalBytes } from "../../../../src/server/storage/journal/default-size.ts";
 import { Journal } from "../../../../src/server/storage/journal/journal.ts";
 import { SegmentIndexes } from "../../../../src/server/storage/log/read/segment-indexes.ts";
@@ -36,7 +36,7 @@ function upTo(end: number): number[] {
 
 async function start(logDirs: readonly string[], journalMaxBytes?: number): Promise<LevelLogs> {
   const logs = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs, journalMaxBytes });
-  await logs.raiseFormat(JOURNAL_METADATA_VERSION);
+  await logs.raiseFormat(JOURNAL_FORMAT);
   await logs.recover();
   return logs;
 }

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { concatBytes } from "../../../../src/core/base/bytes.ts";
-import { RUNS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { type Batch, isCompacted, lastOffset } from "../../../../src/core/record/batch.ts";
 import { restOfBatch } from "../../../../src/core/record/dense-batches.ts";
 import { isRun, RUN_BYTES_MAX, runsOf, splitRuns } from "../../../../src/core/record/runs.ts";
 import type { Entry } from "../../../../src/ports/key-value-store.ts";
+import { RUNS_FORMAT } from "../../../../src/server/storage/directory/formats.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { readSegment, takeWithin } from "../../../../src/server/storage/segments/batch-reader.ts";
 import {
@@ -51,13 +51,13 @@ const storedKeys = () =>
     .map(keyOffset);
 const digests = (batches: readonly Batch[]) => batches.map(({ bytes }) => crc32c(bytes));
 
-function entriesOf(batches: readonly Batch[], formatVersion = RUNS_METADATA_VERSION): Entry[] {
+function entriesOf(batches: readonly Batch[], formatVersion = RUNS_FORMAT): Entry[] {
   const items = batches.map((batch) => ({ batch, timeIndex: undefined }));
   const { operations } = writeOf(items, { directory: { formatVersion }, ports: memory.ports });
   return operations.map(copyOf).filter((each) => each.type === "put");
 }
 
-async function start(version = RUNS_METADATA_VERSION) {
+async function start(version = RUNS_FORMAT) {
   const logs = await LevelLogs.open(memory.ports, {
     brokerId: 1,
     logDirs: ["/data"],
@@ -104,7 +104,7 @@ test("entries give back their batches, and a run hides no epoch or empty batch",
           ]);
         }
       }
-      const old = entriesOf(given, RUNS_METADATA_VERSION - 1);
+      const old = entriesOf(given, RUNS_FORMAT - 1);
       expect(old.map(({ value }) => crc32c(value))).toEqual(digests(batches));
     }),
   );
@@ -151,7 +151,7 @@ test("a read from inside a damaged run returns the original bytes or fails", () 
 });
 
 test("a segment mixes old entries and runs, and a read may begin and end inside a run", async () => {
-  await store(singles(0, 3), RUNS_METADATA_VERSION - 1);
+  await store(singles(0, 3), RUNS_FORMAT - 1);
   await store(singles(3, 20));
   expect(storedKeys()).toEqual([0, 1, 2, 19]);
   const { log } = await start();

@@ -1,7 +1,7 @@
 // Deleted and expired records free their space even if they share a segment with others.
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
-import { RUNS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
+import { RUNS_FORMAT } from "../../../../src/server/storage/directory/formats.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { verifyDirectory } from "../../../../src/server/storage/verify/verify.ts";
@@ -23,7 +23,7 @@ async function start(): Promise<void> {
     logDirs: ["/data"],
     journalMaxBytes: 0,
   });
-  await logs.raiseFormat(RUNS_METADATA_VERSION);
+  await logs.raiseFormat(RUNS_FORMAT);
   expect(await logs.recover()).toMatchObject({ damaged: [], truncated: [] });
   expect(logs.lostReplicas).toEqual([]);
   log = await logs.open(REPLICA, CONFIG);

@@ -1,12 +1,12 @@
 import { expect, test, vi } from "vitest";
 import { systemTimers } from "../../../../src/adapters/system/system-timers.ts";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
-import { REMOTE_STORAGE_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
+import { LOWEST_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { tokensFolder } from "../../../../src/core/tier/keys.ts";
 import { Sweeper } from "../../../../src/server/tiering/sweep/sweeper.ts";
 
 test("a deposed controller does not report its successor as another cluster", async () => {
-  let image = { ...EMPTY_IMAGE, index: 0, metadataVersion: REMOTE_STORAGE_METADATA_VERSION };
+  let image = { ...EMPTY_IMAGE, index: 0, metadataVersion: LOWEST_METADATA_VERSION };
   const stored: string[] = [];
   const error = vi.fn();
   const ports = {

@@ -270,7 +270,7 @@ export function compaction(context: RunContext): Invariant {
     const retentionMs = configNumber(
       "topic",
       "delete.retention.ms",
-      withCoordinatorDefaults(topic, image.metadataVersion, topicSources(image, topic, new Map())),
+      withCoordinatorDefaults(topic, topicSources(image, topic, new Map())),
     );
     const ageMs = context.world.nowMs - (sinceMs.get(placeOf(key, batch)) ?? 0);
     return ageMs + clocks.mostMs - clocks.leastMs >= retentionMs;

@@ -40,11 +40,7 @@ export function storedBytes(context: RunContext): Invariant {
     }
     // Brokers write markers and the records of internal topics and of the registry themselves.
     const topic = topicOfKey(context.newestImage(), key);
-    if (
-      isInternalTopic(topic ?? "", context.newestImage().metadataVersion) ||
-      topic === SCHEMAS_TOPIC ||
-      kindOf(batch) === "marker"
-    )
+    if (isInternalTopic(topic ?? "") || topic === SCHEMAS_TOPIC || kindOf(batch) === "marker")
       return;
     const stamped = ((batch.bytes[ATTRIBUTES_AT] ?? 0) & LOG_APPEND_TIME) !== 0;
     if (stamped || sent.get(key)?.has(batch.crc) === true || isFromBroker(batch)) return;

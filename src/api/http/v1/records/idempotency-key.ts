@@ -33,7 +33,7 @@ export function withIdempotencyKey(exchange: Exchange, write: Write): readonly I
     const reason = `the header ${IDEMPOTENCY_KEY} is missing or empty`;
     throw invalid("deduplicationTtlMs", query.deduplicationTtlMs, reason);
   }
-  refuseIdempotencyKey(exchange, obstacleOf(exchange, write));
+  refuseIdempotencyKey(exchange, obstacleOf(write));
   const ttlMs = query.deduplicationTtlMs ?? DEFAULT_REQUEST_TTL_MS;
   const fingerprint = fingerprintOf(write);
   return records.map((record, index) => ({
@@ -58,8 +58,8 @@ function keyOf({ request }: Exchange): string {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-function obstacleOf({ broker }: Exchange, { query, records, topic }: Write): string | undefined {
-  if (countsAsInternal(topic, broker.image().metadataVersion)) return "an internal topic";
+function obstacleOf({ query, records, topic }: Write): string | undefined {
+  if (countsAsInternal(topic)) return "an internal topic";
   if (query.acks === "0") return "acks=0";
   if (query.scheduleId !== undefined) return "scheduleId";
   for (const { headers = [], timestamp } of records) {

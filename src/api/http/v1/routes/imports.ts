@@ -69,7 +69,7 @@ async function checked({
 }: Call<"topic", ImportCheckQuery>) {
   const denied = exchange.broker.refusal("Produce", "write", "topic", topic);
   if (denied !== undefined) throw new OttlaError(denied.code, denied.message);
-  if (countsAsInternal(topic, exchange.broker.image().metadataVersion)) {
+  if (countsAsInternal(topic)) {
     throw invalid("topic", topic, "expected a topic that is not internal");
   }
   const text = await bodyText(exchange, [NDJSON_TYPE]);

@@ -226,7 +226,7 @@ async function summaries(
     return {
       name,
       id,
-      internal: countsAsInternal(name, image.metadataVersion),
+      internal: countsAsInternal(name),
       partitions: partitions.length,
       replicationFactor: partitions[0]?.replicas.length ?? 0,
       underReplicatedPartitions: underReplicatedCount,

@@ -2,7 +2,6 @@
 
 import type { ConfigType } from "../../../../core/config/definitions.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
-import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../../core/model/metadata-version.ts";
 import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { DescribedConfigEntry } from "../../../../server/operations/admin/admin-api.ts";
 import type { RequestContext } from "../../handler.ts";
@@ -50,11 +49,7 @@ export async function describeConfigs(
     const { resourceType, resourceName, configurationKeys } = asked;
     const identity = { resourceType, resourceName };
     try {
-      const isEmpty =
-        resourceType === RESOURCE_TYPES.group
-          ? broker.image().metadataVersion < CONSUMER_GROUPS_METADATA_VERSION
-          : WITHOUT_CONFIGS.has(resourceType);
-      if (isEmpty && resourceName !== "") {
+      if (WITHOUT_CONFIGS.has(resourceType) && resourceName !== "") {
         return { ...identity, ...NO_ERROR, configs: [] };
       }
       const resource = resourceOf(resourceType);

@@ -10,12 +10,6 @@ import {
 } from "../../levels.ts";
 import { errorFields, settled, waitOf } from "../common/admin-requests.ts";
 
-type Update = Requests["UpdateFeatures"]["featureUpdates"][number];
-
-const UPGRADE = 1;
-/** Up to this level, `metadata.version` also names Ottla's level, as it did before 0.6.0. */
-const LAST_LEVEL_UNDER_KAFKAS_NAME = 13;
-
 export async function updateFeatures(
   { featureUpdates, timeoutMs, validateOnly }: Requests["UpdateFeatures"],
   { broker }: RequestContext,
@@ -33,17 +27,16 @@ export async function updateFeatures(
     ...errorFields(null),
     results: [...features].map((feature) => ({ feature, ...errorFields(null) })),
   };
-  const unknown = changes.find((one) => !isOfOttlaLevel(one));
+  const unknown = changes.find(({ feature }) => feature !== OTTLA_LEVEL_FEATURE);
   if (unknown?.feature === KAFKA_LEVEL_FEATURE) {
     const { level, name } = KAFKA_VERSION;
     return refused(
       `${KAFKA_LEVEL_FEATURE} cannot be set: it is ${level} (${name}), the Kafka version whose protocol Ottla serves; Ottla's own level is ${OTTLA_LEVEL_FEATURE}`,
     );
   }
-  const fixed = FEATURES.findLast(({ name }) => name === unknown?.feature);
+  const fixed = FEATURES.find(({ name }) => name === unknown?.feature);
   if (fixed !== undefined) {
-    const { level, name, since } = fixed;
-    return refused(`${name} cannot be set: it is ${level} from ${OTTLA_LEVEL_FEATURE} ${since} on`);
+    return refused(`${fixed.name} cannot be set: it is always ${fixed.level}`);
   }
   if (unknown !== undefined) {
     const name = JSON.stringify(unknown.feature.slice(0, 100));
@@ -57,18 +50,6 @@ export async function updateFeatures(
   if (!("error" in reply)) return done;
   if (reply.error.code === "FEATURE_UPDATE_FAILED") return refused(reply.error.message);
   return { ...errorFields(reply.error), results: [] };
-}
-
-/** A downgrade to one of Kafka's old levels must not raise Ottla's, which cannot be undone. */
-function isOfOttlaLevel({
-  allowDowngrade,
-  feature,
-  maxVersionLevel,
-  upgradeType,
-}: Update): boolean {
-  if (feature !== KAFKA_LEVEL_FEATURE) return feature === OTTLA_LEVEL_FEATURE;
-  const isDowngrade = allowDowngrade || upgradeType > UPGRADE;
-  return !isDowngrade && maxVersionLevel <= LAST_LEVEL_UNDER_KAFKAS_NAME;
 }
 
 /** Kafka refuses the whole request, and has no results for single features then. */

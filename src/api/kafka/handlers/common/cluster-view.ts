@@ -68,18 +68,18 @@ export class TopicView {
   }
 
   found(found: Found, image: MetadataImage): MetadataTopic {
-    if ("topic" in found) return this.topic(image.topics.get(found.topic.id) ?? found.topic, image);
+    if ("topic" in found) return this.topic(image.topics.get(found.topic.id) ?? found.topic);
     const { error, name, id } = found;
     const shownName = name ?? (this.#version >= NULL_NAMES ? null : "");
     return { errorCode: errorNumber(error), name: shownName, topicId: id, partitions: [] };
   }
 
-  topic(topic: TopicImage, { metadataVersion }: MetadataImage): MetadataTopic {
+  topic(topic: TopicImage): MetadataTopic {
     return {
       errorCode: 0,
       name: topic.name,
       topicId: topic.id,
-      isInternal: isInternalTopic(topic.name, metadataVersion) || isDefaultLetterTopic(topic.name),
+      isInternal: isInternalTopic(topic.name) || isDefaultLetterTopic(topic.name),
       partitions: topic.partitions.map((partition, index) => this.partition(partition, index)),
     };
   }

@@ -63,7 +63,7 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
     const from = cursor?.topicName === name ? Math.max(0, cursor.partitionIndex) : 0;
     if (remaining === 0) return { topics, nextCursor: { topicName: name, partitionIndex: from } };
     const page = topic.partitions.slice(from, from + remaining);
-    const isInternal = isInternalTopic(name, image.metadataVersion) || isDefaultLetterTopic(name);
+    const isInternal = isInternalTopic(name) || isDefaultLetterTopic(name);
     const topicAuthorizedOperations = authorizedOperations(broker, "topic", name);
     topics.push({ ...described(topic, page, from, view), isInternal, topicAuthorizedOperations });
     remaining -= page.length;

@@ -1,5 +1,4 @@
 /** Stores what a running broker's heartbeats say about it, once the cluster's level allows that. */
-import { VOTERS_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import { type BrokerLabels, labelsOf } from "../../broker-labels.ts";
 import type { MetadataImage } from "../../image.ts";
 import { storableAt } from "../../record-codec.ts";
@@ -23,13 +22,13 @@ export function decideLabels(
   return Object.keys(labelsOf(record)).length > 0 ? [record] : [];
 }
 
-/** A registration has no profile, so that one path serves a start and a raised level alike. */
+/** A registration has no profile, so the broker sends it in its heartbeats until it is stored. */
 export function decideProfile(
   image: MetadataImage,
   { brokerId, brokerEpoch, profile }: Pick<Heartbeat, "brokerId" | "brokerEpoch" | "profile">,
 ): readonly MetadataRecord[] {
   const broker = image.brokers.get(brokerId);
-  if (profile === undefined || image.metadataVersion < VOTERS_METADATA_VERSION) return [];
+  if (profile === undefined) return [];
   if (broker?.epoch !== brokerEpoch || broker.profile !== undefined) return [];
   return [{ type: "broker-change", brokerId, brokerEpoch, profile }];
 }

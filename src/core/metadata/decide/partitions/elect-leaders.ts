@@ -11,7 +11,7 @@ import { LIMITS } from "../../../model/limits.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../image.ts";
 import { minIsrOf } from "../../image-configs.ts";
 import type { ItemError } from "../../item-error.ts";
-import { type LogEnds, reportsLogEnds } from "../../log-ends.ts";
+import type { LogEnds } from "../../log-ends.ts";
 import {
   changePartition,
   changePartitions,
@@ -98,9 +98,7 @@ function requireReports(
   if (id === undefined) return;
   throw new OttlaError(
     "ELIGIBLE_LEADERS_NOT_AVAILABLE",
-    reportsLogEnds(image, id)
-      ? `broker ${id} may have the longest log, and is not ready yet; try again in a few seconds, or stop that broker`
-      : `broker ${id} may have the longest log, and its release cannot report that; upgrade it, or stop every replica except the one to elect`,
+    `broker ${id} may have the longest log, and is not ready yet; try again in a few seconds, or stop that broker`,
   );
 }
 

@@ -5,7 +5,6 @@
  */
 import { count, named } from "../../../base/text.ts";
 import type { BrokerId } from "../../../model/ids.ts";
-import { PLACEMENT_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
 import { fullestOf, roomIn } from "../../../placement/disk-room.ts";
 import { Topology } from "../../../placement/spread.ts";
@@ -117,11 +116,7 @@ function obstacle(
   survey: Survey,
   facts: RepairFacts,
 ): RepairWait | undefined {
-  const { metadataVersion, reassignmentJob: job } = image;
-  if (metadataVersion < PLACEMENT_METADATA_VERSION) {
-    const message = `it needs metadata.version ${PLACEMENT_METADATA_VERSION}, and the cluster is at ${metadataVersion}. Run "ottla cluster upgrade".`;
-    return { reason: "metadata-version", message };
-  }
+  const { reassignmentJob: job } = image;
   const endedAgoMs = facts.wallMs - (job?.endedMs ?? 0);
   if (job?.state === "cancelling" || (job?.state === "cancelled" && endedAgoMs < facts.afterMs)) {
     const message = `a ${job.kind} job was cancelled. Repairs resume ${facts.afterMs} ms after it has ended.`;

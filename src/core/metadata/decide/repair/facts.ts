@@ -18,7 +18,6 @@ export interface RepairFacts {
 export interface RepairWait {
   readonly reason:
     | "delay"
-    | "metadata-version"
     | "operator"
     | "cancelled"
     | "many-missing"

@@ -36,8 +36,8 @@ export function decideGrowOwnTopics(
   const added = new Map<BrokerId, number>();
   const partitions: ReassignPartition[] = [];
   for (const { name: topic, partitions: states, restoring } of image.topics.values()) {
-    if (restoring || !isBrokersTopic(image, topic)) continue;
-    const like = (name: string) => internalTopic(name, image.metadataVersion)?.replicationFactorKey;
+    if (restoring || !isBrokersTopic(topic)) continue;
+    const like = (name: string) => internalTopic(name)?.replicationFactorKey;
     const key = like(topic) ?? like(OFFSETS_TOPIC)!;
     if (properties.has(key)) continue;
     const wantedCount = configNumber("broker", key, { properties });

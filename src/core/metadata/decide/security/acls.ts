@@ -1,6 +1,5 @@
 /** Creates and deletes ACLs. */
 import { OttlaError } from "../../../model/errors.ts";
-import { MANUAL_DENIES_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import {
   ACL_OPERATIONS,
   ACL_PERMISSIONS,
@@ -44,7 +43,6 @@ export function decideCreateAcls(
   request: is.Of<typeof CREATE_ACLS>,
 ): Decision<ChangeOutcomes> {
   const created = new Map<string, AclBinding>();
-  const hasMarks = image.metadataVersion >= MANUAL_DENIES_METADATA_VERSION;
   let aclsCount = image.acls.size;
   const unchanged: number[] = [];
   const errors = request.acls.map((acl, at) =>
@@ -52,7 +50,7 @@ export function decideCreateAcls(
       checkBinding(acl);
       const key = aclKey(acl);
       const old = image.acls.get(key);
-      const isManual = (hasMarks && acl.permission === "deny" && acl.isManual) || undefined;
+      const isManual = (acl.permission === "deny" && acl.isManual) || undefined;
       const isSame =
         old !== undefined && old.origin === request.origin && old.isManual === isManual;
       if (isSame || created.has(key)) return void unchanged.push(at);

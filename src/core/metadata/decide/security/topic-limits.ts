@@ -1,10 +1,6 @@
 /** Sets, removes and describes topic limits. Topics that already break a new limit stay as they are. */
 import { OttlaError } from "../../../model/errors.ts";
 import {
-  requireMetadataVersion,
-  TOPIC_LIMITS_METADATA_VERSION,
-} from "../../../model/metadata-version.ts";
-import {
   checkTopicLimit,
   limitTitle,
   TOPIC_LIMIT_RULES,
@@ -46,7 +42,6 @@ export function decideAlterTopicLimits(
   const unchanged: number[] = [];
   const errors = limits.map((change, at) =>
     itemErrorOf(() => {
-      requireMetadataVersion(image.metadataVersion, TOPIC_LIMITS_METADATA_VERSION, "a topic limit");
       checkTopicLimit(change);
       if (seen.has(change.prefix)) {
         const message = `${limitTitle(change)} is listed more than once`;

@@ -63,7 +63,7 @@ export function addedPartitions(
   context: Pick<DecideContext, "seed" | "isGone" | "charge" | "wallMs">,
   limits: LimitCheck,
 ): PartitionRecord[] {
-  const internal = internalTopic(topic.name, image.metadataVersion);
+  const internal = internalTopic(topic.name);
   if (internal !== undefined) {
     throw new OttlaError(
       "INVALID_PARTITIONS",

@@ -10,7 +10,6 @@ import { configNumber, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { type LeaderEpoch, NONE, type TopicId } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
-import { STANDBY_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import type { Load } from "../../../placement/load.ts";
 import { Topology } from "../../../placement/spread.ts";
 import { clusterLoadOf } from "../../cluster-load.ts";
@@ -108,13 +107,13 @@ export function decideCreateTopics(
       collisions.check(topic.name);
       for (const [key, value] of Object.entries(topic.configs)) {
         validateConfigValue("topic", key, value);
-        requireStorable(image.metadataVersion, "topic", key, value);
+        requireStorable(image.metadataVersion, key);
       }
       configs = configRecords(image, topic, context);
       const seed = (context.seed + index) >>> 0;
       const admit = (size: Size): void => {
         limits.create(topic.name, size, configs, context.properties);
-        if (!request.validateOnly && !isBrokersTopic(image, topic.name))
+        if (!request.validateOnly && !isBrokersTopic(topic.name))
           context.charge?.(size.partitionsCount);
       };
       const plan = planPartitions(
@@ -283,7 +282,7 @@ function minIsrOf(image: MetadataImage, { name, configs }: NewTopic): number {
 
 /** Any client can cause an internal topic, even while a new cluster's last machine is starting. */
 function checkMachines(image: MetadataImage, name: string, replicationFactor: number): void {
-  if (!isBrokersTopic(image, name)) return;
+  if (!isBrokersTopic(name)) return;
   const { length } = new Topology(placeableBrokers(image).map(placeOf)).machines;
   if (length >= replicationFactor) return;
   throw new OttlaError(
@@ -325,7 +324,7 @@ function configRecords(
   { name, configs }: NewTopic,
   { properties }: DecideContext,
 ): readonly ConfigRecord[] {
-  const own = isStateTopic(name, image.metadataVersion) ? { "cleanup.policy": "compact" } : {};
+  const own = isStateTopic(name) ? { "cleanup.policy": "compact" } : {};
   const changes = Object.entries({ ...own, ...configs }).map(
     ([key, value]): ConfigRecord => ({ type: "config", resource: "topic", name, key, value }),
   );
@@ -341,9 +340,8 @@ function topicRecords(
 ): readonly MetadataRecord[] {
   const { name } = topic;
   const minIsr = minIsrOf(image, topic);
-  const hasOrigin = image.metadataVersion >= STANDBY_METADATA_VERSION;
   return [
-    { type: "topic", topicId, name, ...(hasOrigin && { origin: { kind: "created" } }) },
+    { type: "topic", topicId, name, origin: { kind: "created" } },
     ...plan.configs,
     ...plan.replicas.map((replicas, partition) => ({
       ...newPartition(image, { topicId, minIsr }, partition, replicas),

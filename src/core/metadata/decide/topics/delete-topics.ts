@@ -52,7 +52,7 @@ export function decideDeleteTopics(
       if (gone.has(topic.id)) {
         throw new OttlaError("DUPLICATE_RESOURCE", `topic ${topic.name} is listed more than once`);
       }
-      if (request.internal !== true) checkDeletable(image, topic.name);
+      if (request.internal !== true) checkDeletable(topic.name);
       limits.delete(topic.name);
       context.charge?.(topic.partitions.length);
       gone.add(topic.id);

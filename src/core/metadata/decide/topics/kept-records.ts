@@ -43,20 +43,15 @@ export function checkOmitted(
   );
 }
 
-export function checkStateTopic(
-  { metadataVersion }: MetadataImage,
-  name: string,
-  key: string,
-  value: string | null,
-): void {
-  if (key !== "cleanup.policy" || !isStateTopic(name, metadataVersion)) return;
+export function checkStateTopic(name: string, key: string, value: string | null): void {
+  if (key !== "cleanup.policy" || !isStateTopic(name)) return;
   if (splitList(value ?? "").join() === "compact") return;
   const message = `${key} of topic ${name} must stay compact, because the brokers keep their state in it`;
   throw new OttlaError("POLICY_VIOLATION", message, { field: key });
 }
 
-export function checkDeletable({ metadataVersion }: MetadataImage, name: string): void {
-  if (!isStateTopic(name, metadataVersion)) return;
+export function checkDeletable(name: string): void {
+  if (!isStateTopic(name)) return;
   const message = `the brokers keep their state in topic ${name}; to discard all of it, run: ottla topic delete ${name} --internal`;
   throw new OttlaError("POLICY_VIOLATION", message, { field: "topics" });
 }

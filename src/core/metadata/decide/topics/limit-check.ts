@@ -105,8 +105,7 @@ export class LimitCheck {
     if (known !== undefined) return known;
     let total = 0;
     for (const { name, partitions } of this.#image.topics.values()) {
-      if (name.startsWith(limit.prefix) && !isBrokersTopic(this.#image, name))
-        total += partitions.length;
+      if (name.startsWith(limit.prefix) && !isBrokersTopic(name)) total += partitions.length;
     }
     this.#partitionsCounts.set(limit, total);
     return total;

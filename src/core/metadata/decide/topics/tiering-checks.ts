@@ -2,7 +2,7 @@
  * Kafka's rules for the tiering settings of a topic, and the gate for settings that had no effect.
  *
  * Without a store, `remote.storage.enable=true` is accepted, as in earlier releases. The controller
- * then marks it as dormant, so that a later upgrade or a later store does not start to drop local data.
+ * then marks it as dormant, so that a store that is added later does not start to drop local data.
  * Setting the key again removes the mark.
  */
 
@@ -17,10 +17,6 @@ import {
 } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { isInternalTopic } from "../../../model/internal-topics.ts";
-import {
-  REMOTE_STORAGE_METADATA_VERSION,
-  requireMetadataVersion,
-} from "../../../model/metadata-version.ts";
 import type { MetadataImage } from "../../image.ts";
 import { configResource, topicSources } from "../../image-configs.ts";
 import type { ConfigRecord } from "../../records.ts";
@@ -52,18 +48,13 @@ export function checkTiering(image: MetadataImage, change: TopicChange): readonl
   }
   const isNew = asksForTiering(after) && !asksForTiering(before);
   const canTier = allowsTiering(properties);
-  if (image.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) {
-    const level = REMOTE_STORAGE_METADATA_VERSION;
-    if (isNew && canTier) requireMetadataVersion(image.metadataVersion, level, "tiered storage");
-    return changes;
-  }
   const sources = { ...topicSources(image, name, properties), topic: after };
   if (!asksForTiering(after)) {
     if (asksForTiering(before) && !isDormant(before)) checkDisabling(sources);
     return isDormant(after) ? [...changes, dormantRecord(name, false)] : changes;
   }
   const dormant = canTier ? isDormant(after) && !confirms : isDormant(after) || isNew;
-  if (!dormant) checkTiered(image, name, sources);
+  if (!dormant) checkTiered(name, sources);
   if (dormant === isDormant(after)) return changes;
   // In this order, the topic is tiered after no record but the last.
   const mark = dormantRecord(name, dormant);
@@ -72,10 +63,9 @@ export function checkTiering(image: MetadataImage, change: TopicChange): readonl
 
 /** The topics whose `remote.storage.enable=true` has no effect until it is set again, by name. */
 export function dormantTopics(image: MetadataImage): readonly string[] {
-  const hasEffect = image.metadataVersion >= REMOTE_STORAGE_METADATA_VERSION;
   const names = [...image.topicIds.keys()].filter((name) => {
     const overrides = image.configs.get(configResource("topic", name));
-    return asksForTiering(overrides) && (!hasEffect || isDormant(overrides));
+    return asksForTiering(overrides) && isDormant(overrides);
   });
   return names.sort(compareText);
 }
@@ -110,8 +100,8 @@ function checkDisabling(sources: ConfigSources): void {
 }
 
 /** Throws unless a topic with these settings can be tiered. */
-export function checkTiered(image: MetadataImage, name: string, sources: ConfigSources): void {
-  if (isInternalTopic(name, image.metadataVersion)) {
+export function checkTiered(name: string, sources: ConfigSources): void {
+  if (isInternalTopic(name)) {
     throw refusal(
       REMOTE_STORAGE_ENABLE,
       `is true, but the internal topic ${name} cannot be tiered`,

@@ -3,7 +3,6 @@ import { count, named } from "../../../base/text.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { type BrokerId, sortedIds } from "../../../model/ids.ts";
 import { majorityCount } from "../../../model/majority.ts";
-import { VOTERS_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import { badlySpreadVoters, loneFounders } from "../../bad-spread.ts";
 import type { MetadataImage } from "../../image.ts";
 import { chosenNodes } from "../../machines.ts";
@@ -63,7 +62,6 @@ export function decideHandOverVotes(
   quorum: QuorumFacts,
   leavingIds: readonly BrokerId[],
 ): readonly MetadataRecord[] {
-  if (image.metadataVersion < VOTERS_METADATA_VERSION) return [];
   return voterRecords(
     image,
     quorum,

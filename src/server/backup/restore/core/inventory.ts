@@ -85,7 +85,7 @@ export function inventoryOf(
         return { start, stableEnd: tail[0]?.baseOffset ?? end, end };
       });
     const epochs = partitions.map(({ leaderEpoch }) => leaderEpoch);
-    const isInternal = isInternalTopic(name, image.metadataVersion);
+    const isInternal = isInternalTopic(name);
     topics.set(name, {
       id: topicId,
       isInternal,

@@ -80,5 +80,5 @@ export function missingNotes(
 }
 
 export function ownClockNote(nowMs: number): string {
-  return `the target has no cluster time before release 0.5.0, so the group offsets get this machine's, ${new Date(nowMs).toISOString()}; if that is behind, they expire early`;
+  return `the target has no confirmed cluster time, so the group offsets get this machine's, ${new Date(nowMs).toISOString()}; if that is behind, they expire early`;
 }

@@ -74,7 +74,7 @@ export function pinsOf(
   }: { readonly brokers: readonly ConfigSources[]; readonly replicationFactor: number },
 ): Pins {
   const pins = { pinned: {} as Record<string, string>, refused: [] as string[] };
-  const isInternal = isInternalTopic(topic.name, point.image.metadataVersion);
+  const isInternal = isInternalTopic(topic.name);
   for (const key of isInternal ? ["max.message.bytes"] : INHERITED_KEYS) {
     const value = key in topic.configs ? undefined : inheritedValue(point, topic, key);
     const isMinIsr = key === MIN_INSYNC_REPLICAS;
@@ -130,7 +130,6 @@ export function configIn(brokers: readonly ConfigSources[], settings: Settings):
 
 /** The controller accepts any tiering settings in a restore, so this checks what `--config` changes. */
 export function checkChanges(
-  { image }: Point,
   topic: PlannedTopic,
   changes: Settings,
   broker: ConfigSources = BUILT_IN,
@@ -138,7 +137,7 @@ export function checkChanges(
   const errorWith = (settings: Settings) => {
     const sources = { topic: new Map(Object.entries(settings)), ...broker };
     return asksForTiering(sources.topic)
-      ? itemErrorOf(() => checkTiered(image, topic.name, sources))
+      ? itemErrorOf(() => checkTiered(topic.name, sources))
       : null;
   };
   const error = errorWith({ ...topic.configs, ...changes });

@@ -16,13 +16,10 @@
 import { AssertionError, assert } from "../../../../core/base/assert.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { Offset } from "../../../../core/model/ids.ts";
-import {
-  JOURNAL_METADATA_VERSION,
-  TRANSACTIONS_METADATA_VERSION,
-} from "../../../../core/model/metadata-version.ts";
 import { type Batch, isTransactional, lastOffset } from "../../../../core/record/batch.ts";
 import type { AppendTimes } from "../../../../core/replica/append-times.ts";
 import { rollAfterMs } from "../../cleaner/cleanable.ts";
+import { JOURNAL_FORMAT, TRANSACTIONS_FORMAT } from "../../directory/formats.ts";
 import type { ReplicaHead } from "../../directory/replica-states.ts";
 import { type BatchToStore, writeOf } from "../../segments/entries.ts";
 import { barrier, type Segment } from "../../segments/segment.ts";
@@ -326,7 +323,7 @@ export class LogWriter {
     return (
       next?.type === "batch" &&
       next.batch.bytes.length < LARGE_BATCH_BYTES &&
-      directory.formatVersion >= JOURNAL_METADATA_VERSION &&
+      directory.formatVersion >= JOURNAL_FORMAT &&
       isStrict(this.#state.config) &&
       // The journal's sync does not cover earlier writes to the segment.
       this.flushedEnd === this.#writtenEnd &&
@@ -412,8 +409,8 @@ export class LogWriter {
     const { ports, pool, directory, key } = this.#context;
     // An older release would write checkpoints without the open transactions. The cluster's level
     // does not tell when to raise the format, because a follower's metadata may lag behind its log.
-    if (this.#hasTransactions && directory.formatVersion < TRANSACTIONS_METADATA_VERSION) {
-      await directory.raiseFormat(TRANSACTIONS_METADATA_VERSION);
+    if (this.#hasTransactions && directory.formatVersion < TRANSACTIONS_FORMAT) {
+      await directory.raiseFormat(TRANSACTIONS_FORMAT);
     }
     // The configuration may change during any await, but this write must agree with the head.
     const syncsAlways = isStrict(this.#state.config);

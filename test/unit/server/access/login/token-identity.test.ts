@@ -67,19 +67,9 @@ test("a list of no claims stops the start", async () => {
   await expect(open({ [NAME_KEY]: "," })).rejects.toThrow(`${NAME_KEY} is ","; expected a claim`);
 });
 
-test("a token with groups is refused until every broker can apply them", async () => {
-  const { logIn, state } = await open({ "sasl.oauthbearer.groups.claim.name": "groups" });
-  const groups = ["shop"];
-  Object.assign(state, { ready: false, image: { ...state.image, metadataVersion: 11 } });
-  expect(await logIn({ groups })).toMatchObject({ outcome: "unavailable" });
-  state.ready = true;
-  expect(await logIn({ groups })).toEqual({
-    outcome: "failed",
-    message: expect.stringContaining("ottla cluster upgrade"),
-  });
-  expect(await logIn({})).toMatchObject({ outcome: "succeeded" });
-  state.image = { ...state.image, metadataVersion: 12 };
-  expect(await logIn({ groups })).toMatchObject({ session: { groups } });
+test("a session has the token's groups", async () => {
+  const { logIn } = await open({ "sasl.oauthbearer.groups.claim.name": "groups" });
+  expect(await logIn({ groups: ["shop"] })).toMatchObject({ session: { groups: ["shop"] } });
 });
 
 test("a listener without a groups claim warns once of the ACLs that it cannot apply", async () => {

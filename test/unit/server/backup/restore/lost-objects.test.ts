@@ -397,9 +397,8 @@ test.each([
   ["jobs beyond the target's longest hold", { longestMs: 10 }, [7]],
   ["jobs beyond retention.bytes", { bytes: 0 }, [7]],
   ["no unfinished job under a retention that nobody set", { holdMs: -1, nowMs: 1e12 }, [2]],
-  ["jobs in a target without holds", { level: 10 }, [7]],
 ])("the plan lists as expiring %s", async (_, given: Record<string, number>, lastOffsets) => {
-  const { bytes = -1, holdMs = 9_000, level = 11, longestMs = 9_000, startOffset = 3 } = given;
+  const { bytes = -1, holdMs = 9_000, longestMs = 9_000, startOffset = 3 } = given;
   const state = { stateEpoch: 1, leaderEpoch: 0, sequence: 0, state: { startOffset, ranges: [] } };
   const { key, value } = stateRecord({ groupId: "g", ...AT }, state);
   // One log serves as both the jobs and the queue's positions.
@@ -414,7 +413,7 @@ test.each([
   };
   const topics = [jobs, { ...jobs, name: "__consumer_offsets", sourceId: "offsets" }];
   const ports = { clock: { wallMs: () => given.nowMs ?? 5_000 }, codecs: {} };
-  const context = { ports, bucket, target: { metadataVersion: async () => level } } as never;
+  const context = { ports, bucket } as never;
   const setting = (key: string, value: number) => new Map(holdMs < 0 ? [] : [[key, `${value}`]]);
   const configs = new Map([["group:g", setting("share.retention.hold.ms", holdMs)]]);
   const brokers = [{ properties: setting("group.share.max.retention.hold.ms", longestMs) }];

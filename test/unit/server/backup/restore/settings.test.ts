@@ -21,7 +21,7 @@ async function configure({
   brokers = [{}],
   changes = {},
   replicationFactor = 3,
-  level = 11,
+  level = 14,
   name = "t",
 }: Case) {
   const point = pointOf({
@@ -47,7 +47,7 @@ async function configure({
 }
 
 const FOREVER = { "retention.ms": "-1" };
-const LIMITED = { "max.decompressed.message.bytes": "5000" };
+const LATER = { "leader.acks.enable": "true" };
 const TIERED = { "remote.storage.enable": "true" };
 const ALL_IN_SYNC = { "min.insync.replicas": "3" };
 
@@ -60,8 +60,8 @@ test.each<[string, Case, Settings, RegExp]>([
     { "cleanup.policy": "delete" },
     /become/,
   ],
-  ["a default of level 11", { inherited: LIMITED }, LIMITED, /become/],
-  ["a target below that level", { inherited: LIMITED, level: 10 }, {}, /needs metadata.version 11/],
+  ["a default of level 14", { inherited: LATER }, LATER, /become/],
+  ["a target below that level", { inherited: LATER, level: 13 }, {}, /needs metadata.version 14/],
   ["a cluster of the same size", { inherited: ALL_IN_SYNC }, ALL_IN_SYNC, /become/],
   [
     "a smaller cluster",

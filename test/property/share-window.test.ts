@@ -1,6 +1,7 @@
 /** Random members, leader changes, compaction and retention, checked against a model of each record. */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/base/prng.ts";
+import type { SharePartitionState } from "../../src/core/model/share-state.ts";
 import { ACKNOWLEDGE } from "../../src/core/share-partition/acknowledgements.ts";
 import type { LogBatch } from "../../src/core/share-partition/window.ts";
 import { acquireFrom, offsetsOf, windowOver } from "../support/share-window.ts";
@@ -18,6 +19,21 @@ interface Model {
 const WORKER = "c";
 const OWNERS = ["a", "b", WORKER];
 const END = 160;
+
+/** The stored state without locks, suspicions and unsettled counts, for which no answer waits. */
+function awaitedPart({ ranges, startOffset }: SharePartitionState): string {
+  const records = ranges
+    .filter(
+      ({ delay, deliveryCount, state }) => state !== "available" || deliveryCount > 0 || delay,
+    )
+    .flatMap(({ delay, deliveryCount, firstOffset, lastOffset, reason, state }) =>
+      Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => [
+        firstOffset + at,
+        { state, deliveryCount, reason, delay },
+      ]),
+    );
+  return JSON.stringify([startOffset, records]);
+}
 
 function run(seed: number): number {
   const random = new Prng(seed);
@@ -142,7 +158,7 @@ function run(seed: number): number {
   for (let step = 0; step < 200; step++) {
     const owner = OWNERS[random.below(3)] as string;
     const choice = random.below(100);
-    const before = { version: window.version, stored: JSON.stringify(window.stored()) };
+    const before = { version: window.version, stored: awaitedPart(window.stored()) };
     if (choice < 35) acquire(owner);
     else if (choice < 70) {
       const [first = 0, record] = locked()[random.below(locked().length + 1)] ?? [];
@@ -179,7 +195,7 @@ function run(seed: number): number {
     check(window.lockedCount + window.archivingCount <= settings.maxRecordLocks, "too many locks");
     check(stored.ranges.length <= 4 * settings.maxRecordLocks, "too many ranges");
     if (choice >= 35 && window.version === before.version) {
-      check(JSON.stringify(stored) === before.stored, "a change without a new version");
+      check(awaitedPart(stored) === before.stored, "a change without a new version");
     }
     for (let offset = 0; offset < stored.startOffset; offset++) {
       const { outcome, lock } = recordAt(offset);

@@ -68,7 +68,7 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
   async topics(context) {
     const all = await context.target.topics();
     const isOwn = (name: string): boolean =>
-      isInternalTopic(name, Infinity) ||
+      isInternalTopic(name) ||
       isDefaultLetterTopic(name) ||
       name === "_schemas" ||
       name === MONITOR_TOPIC;

@@ -49,7 +49,7 @@ export function internalTopic(name: string): InternalTopic | undefined {
   return undefined;
 }
 
-export function isInternalTopic(name: string, _level?: number): boolean {
+export function isInternalTopic(name: string): boolean {
   return internalTopic(name) !== undefined;
 }
 

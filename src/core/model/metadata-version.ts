@@ -16,15 +16,6 @@ export interface FeatureLevel {
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
 export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [13, 14];
 
-/** The reassignment job in the metadata log. */
-export const OPERATIONS_METADATA_VERSION = 7;
-
-/** Owners and deduplication in `__scheduled`, and locks and lost jobs in the state of share groups. */
-export const JOBS_METADATA_VERSION = 11;
-
-/** The voters, the nodes' profiles and the decommission of a machine in the metadata log. */
-export const VOTERS_METADATA_VERSION = 13;
-
 /** When partitions and consumer groups began, so that a group reads a later partition from its start. */
 export const BEGINNINGS_METADATA_VERSION = 14;
 

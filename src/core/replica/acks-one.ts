@@ -25,7 +25,7 @@ export function topicsWithoutSpareReplica(
   level: number,
 ): string[] {
   const names = [...image.topics.values()].flatMap(({ name, partitions }) => {
-    if (isInternalTopic(name, level)) return [];
+    if (isInternalTopic(name)) return [];
     const sources = topicSources(image, name, properties);
     if (!isAcksOneAll(configBoolean("topic", LEADER_ACKS_ENABLE, sources), level)) return [];
     const minIsr = configuredMinIsr(image, name);

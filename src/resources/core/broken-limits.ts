@@ -77,7 +77,7 @@ export function toleratedViolations(
     [...current.topics].map(([name, { partitionsCount }]) => [name, partitionsCount]),
   );
   const covers = ({ prefix }: TopicLimit, name: string): boolean =>
-    name.startsWith(prefix) && name !== SCHEMAS_TOPIC && !isInternalTopic(name, Infinity);
+    name.startsWith(prefix) && name !== SCHEMAS_TOPIC && !isInternalTopic(name);
   const warnings: string[] = [];
   const test = (entry: Entry, limit: TopicLimit, facts: TopicFacts): void => {
     for (const { message, rule } of violationsOf(limit, facts))

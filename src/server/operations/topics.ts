@@ -67,9 +67,8 @@ export class Topics {
     // Only its coordinator creates the transaction log: below metadata.version 2 it blocks the upgrade.
     // So would `__scheduled` below its level. From that level on, the setting does not apply to it.
     const mayCreate = (name: string): boolean =>
-      name === SCHEDULED_TOPIC
-        ? allowAutoCreate && name === SCHEDULED_TOPIC
-        : allowAutoCreate && autoCreate && name !== TRANSACTION_STATE_TOPIC;
+      allowAutoCreate &&
+      (name === SCHEDULED_TOPIC || (autoCreate && name !== TRANSACTION_STATE_TOPIC));
     if (allowAutoCreate && autoCreate) {
       // What is too long to be a name could make the request too large; it is refused by itself.
       const missing = names.filter(

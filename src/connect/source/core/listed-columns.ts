@@ -1,6 +1,6 @@
 /**
  * Finds the columns that the file lists in a change. A name proves nothing, because a secret column may have had
- * it layout. The stream has no column numbers, but it keeps their order, so a column is found by its place.
+ * it then. The stream has no column numbers, but it keeps their order, so a column is found by its place.
  */
 
 /** A table at its last snapshot. */

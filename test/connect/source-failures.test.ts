@@ -1,6 +1,8 @@
 import { rmSync } from "node:fs";
 import { expect, it } from "vitest";
-import { Consumer, Producer } from "../../src/client/index.ts";
+import { Admin, Consumer, Producer } from "../../src/client/index.ts";
+import { FROM_POSTGRES } from "../../src/connect/source/format.ts";
+import { PostgresSource } from "../../src/connect/source/source.ts";
 import { run as runProgram } from "../../tools/compat/programs.ts";
 import { DEFAULT_IDENTITY, sourceCase } from "./source-support.ts";
 import { useWorld } from "./support.ts";
@@ -292,6 +294,24 @@ it("prints the SQL that is missing, changes nothing, and runs with exactly that"
     `${test.name}: ready`,
   ]);
   await test.untilEqual(await test.follow(), "items");
+});
+
+it("finds no problem if another copy starts in the middle of its check", async () => {
+  const test = await sourceCase(world, `${ITEMS} INSERT INTO items VALUES (1)`, items);
+  const entry = FROM_POSTGRES.parse({ name: test.name, url: test.url, ...items });
+  await using admin = new Admin({ bootstrapServers: world.cluster.bootstrapServers });
+  const listTopics = admin.listTopics.bind(admin);
+  // The check has read the slot by the time that it lists the table's topic.
+  admin.listTopics = async (options) => {
+    if (options?.topics?.includes(`${test.name}.public.items`)) await test.follow();
+    return listTopics(options);
+  };
+  const findings = await new PostgresSource(entry, test.directory).check({
+    admin,
+    client: { bootstrapServers: world.cluster.bootstrapServers },
+    signal: AbortSignal.timeout(60_000),
+  });
+  expect(findings.filter(({ kind }) => kind === "problem")).toEqual([]);
 });
 
 it("continues from a state as the first release with connectors stored it", async () => {

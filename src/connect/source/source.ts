@@ -48,10 +48,12 @@ export class PostgresSource implements Connector {
       ]),
     ]);
     const client = await connect(settings.database, { name: this.name, signal: context.signal });
-    const found = await survey(settings, client, context).finally(() => client.end());
+    await using _ = { [Symbol.asyncDispose]: () => client.end() };
+    const found = await survey(settings, client, context);
     if (rights.length > 0) return [...found.findings, ...rights];
     // While a copy is at work, the state and the slot cannot be read at the same moment. `run` compares them too.
-    if (found.server.slot?.isActive) return [...found.findings];
+    const { slot } = found.server;
+    if (slot?.isActive) return [...found.findings];
     const { admin } = context;
     if ((await admin.listTopics({ topics: [state.topic] })).length > 0) {
       const [open] = await admin.describeProducers([{ topic: state.topic, partition: 0 }]);
@@ -59,7 +61,11 @@ export class PostgresSource implements Connector {
         return [...found.findings];
       await state.load(context);
     }
-    return [...(await stateFindings(settings, found, state, context)), ...found.findings];
+    const compared = await stateFindings(settings, found, state, context);
+    // A copy that has started meanwhile would make the slot look lost.
+    const later = (await readServer(client, settings.slot)).slot;
+    const isUnused = !later?.isActive && later?.confirmedLsn === slot?.confirmedLsn;
+    return [...(isUnused ? compared : []), ...found.findings];
   }
 
   async run(context: Context): Promise<void> {

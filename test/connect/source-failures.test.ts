@@ -296,6 +296,20 @@ it("prints the SQL that is missing, changes nothing, and runs with exactly that"
   await test.untilEqual(await test.follow(), "items");
 });
 
+it("waits for open transactions, whatever lock_timeout the database has", async () => {
+  const schema = `${ITEMS} ALTER DATABASE $name SET lock_timeout = 1; INSERT INTO items VALUES (1)`;
+  const test = await sourceCase(world, schema, items);
+  const open = await test.session();
+  await open.query("BEGIN; INSERT INTO items VALUES (2)");
+  const run = test.start();
+  const waiting = `SELECT FROM pg_stat_activity WHERE datname = current_database()
+    AND wait_event = 'transactionid' AND clock_timestamp() - query_start > '0.5 s'`;
+  await run.until("it waits", async () => (await test.sql(waiting)).length > 0);
+  await open.query("COMMIT");
+  await test.untilEqual(run, "items");
+  expect(run.stderr).not.toContain("trying again");
+});
+
 it("finds no problem if another copy starts in the middle of its check", async () => {
   const test = await sourceCase(world, `${ITEMS} INSERT INTO items VALUES (1)`, items);
   const entry = FROM_POSTGRES.parse({ name: test.name, url: test.url, ...items });

@@ -174,7 +174,7 @@ it("follows changes of the types inside a column's type", async () => {
   expect(rows).toEqual(["(x,{ok})", "(x,{fine})", "({fine})"]);
 });
 
-it("has a listed column in every change around its rename, and no other column", async () => {
+it("has a listed column in every change around its rename and its replacement", async () => {
   const schema = "CREATE TABLE items (id int PRIMARY KEY, a text, secret text)";
   const listing = (name: string) => ({ tables: [{ table: "items", columns: ["id", name] }] });
   const test = await sourceCase(world, schema, listing("a"));
@@ -182,14 +182,14 @@ it("has a listed column in every change around its rename, and no other column",
   await test.sql(`INSERT INTO items VALUES (1, 'x', 's'); ALTER TABLE items RENAME a TO b;
     ALTER TABLE items RENAME secret TO c; UPDATE items SET b = 'y'`);
   await first.until("it stops", () => first.stderr.includes("CONNECTOR_STOPPED"));
-  await test.sql("ALTER TABLE items RENAME c TO a; UPDATE items SET b = 'z'");
   test.describe(listing("b"));
-  await test.follow();
-  expect(await test.lines("items")).toEqual([
-    '{"id":1} {"id":1,"a":"x"}',
-    '{"id":1} {"id":1,"b":"y"}',
-    '{"id":1} {"id":1,"b":"z"}',
-  ]);
+  const run = await test.follow();
+  await test.sql(`ALTER TABLE items ADD n int; UPDATE items SET n = 1; ALTER TABLE items RENAME b TO old;
+    ALTER TABLE items RENAME n TO b; UPDATE items SET b = 2; ALTER TABLE items DROP old; UPDATE items SET b = 3`);
+  await run.until("a snapshot", () => run.stderr.split("following the changes").length > 2);
+  expect((await test.records("items")).map(({ value }) => `${value}`)).toEqual(
+    ['"a":"x"', '"b":"y"', '"b":"y"', '"b":2', '"b":3'].map((field) => `{"id":1,${field}}`),
+  );
 });
 
 it("copies no secret that had a listed column's name, and goes on after a rename that is undone", async () => {
@@ -212,13 +212,14 @@ it("copies no secret that had a listed column's name, and goes on after a rename
     await test.sql(`INSERT INTO $t VALUES (1, 'secret', 'x'); ${sql}`.replaceAll("$t", table));
   test.describe({ tables: Object.entries(lists).map(([table, columns]) => ({ table, columns })) });
   const run = await test.follow();
-  await test.untilLines(run, "undone", 3);
+  await test.untilLines(run, "undone", 2);
+  await run.until("it warns", () => run.stderr.includes('"public"."undone" were skipped'));
   const values = async (table: string) =>
     (await test.records(table)).map(({ value }) => `${value}`);
   expect(await Promise.all(tables.map(values))).toEqual([
     ['{"id":1,"a":"x"}', '{"id":1,"card":"x"}'],
     ['{"id":1,"a":"x"}', '{"id":1,"a":"x","card":null}'],
-    ['{"id":1,"a":"x"}', '{"id":1,"b":"y"}', '{"id":1,"a":"y"}'],
+    ['{"id":1,"a":"x"}', '{"id":1,"a":"y"}'],
   ]);
 });
 
@@ -227,6 +228,7 @@ it("stops at a table that inherits from a listed one, until it is listed too", a
   const test = await sourceCase(world, schema, { tables: ["items"] });
   expect(await test.refusal()).toContain('"public"."old" inherits from "public"."items"');
   test.describe({ tables: ["items", "old"] });
+  await (await test.session()).query("CREATE TEMP TABLE scratch () INHERITS (items)");
   await test.untilEqual(await test.follow(), "old");
 });
 

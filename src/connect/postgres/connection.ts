@@ -79,7 +79,7 @@ const SESSION = `SELECT set_config(name, value, false) FROM (VALUES
   ('DateStyle', 'ISO, YMD'), ('TimeZone', 'UTC'), ('IntervalStyle', 'iso_8601'), ('lc_monetary', 'C'),
   ('extra_float_digits', '3'), ('bytea_output', 'hex'), ('standard_conforming_strings', 'on'),
   ('row_security', 'off'), ('statement_timeout', '0'), ('transaction_timeout', '0'),
-  ('idle_session_timeout', '0'), ('idle_in_transaction_session_timeout', '0'),
+  ('idle_session_timeout', '0'), ('idle_in_transaction_session_timeout', '0'), ('lock_timeout', '0'),
   ('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'))
 ) AS wanted (name, value) JOIN pg_settings USING (name)`;
 

@@ -3,7 +3,7 @@ import { type Client, escapeLiteral } from "pg";
 import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
 import { looseColumnsSql } from "../postgres/loose-keys.ts";
-import type { Attribute } from "./core/listed-columns.ts";
+import type { NumberedColumn } from "./core/listed-columns.ts";
 import { type Column, parseLsn } from "./core/pgoutput.ts";
 import type { Server } from "./core/position.ts";
 import { keyFormOf, type TypedColumn } from "./row-shape.ts";
@@ -78,7 +78,7 @@ SELECT json_build_object(
   'ancestors', ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid),
   'children', ARRAY(SELECT json_build_object('schema', s.nspname, 'name', p.relname)
     FROM pg_inherits JOIN pg_class p ON p.oid = inhrelid JOIN pg_namespace s ON s.oid = p.relnamespace
-    WHERE inhparent = c.oid AND c.relkind = 'r'),
+    WHERE inhparent = c.oid AND c.relkind = 'r' AND p.relpersistence <> 't'),
   'partialPublications', ARRAY(SELECT b.pubname FROM pg_publication b, LATERAL (
       SELECT count(*) AS entries, count(prattrs) AS lists FROM pg_publication_rel
       WHERE prpubid = b.oid AND (prrelid = ANY (tree.oids) OR prrelid IN (SELECT pg_partition_ancestors(c.oid)))) r
@@ -212,25 +212,13 @@ export async function isAnyNew(
   return rows.length > 0;
 }
 
-/** Dropped columns too. It takes no lock. */
-export async function readAttributes(
-  client: Client,
-  oid: number,
-  version: number,
-): Promise<Attribute[]> {
+/** It takes no lock. Empty if the table has been dropped. */
+export async function readColumns(client: Client, oid: number): Promise<NumberedColumn[]> {
   const { rows } = await client.query(
-    "SELECT attname, attnum, attisdropped, attgenerated FROM pg_attribute WHERE attrelid = $1 AND attnum > 0",
+    "SELECT attname AS name, attnum AS number FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped",
     [oid],
   );
-  return rows.map(({ attgenerated, attisdropped, attname, attnum }) => ({
-    name: attname,
-    number: attnum,
-    isInStream: !attisdropped && isReplicated(attgenerated, version),
-  }));
-}
-
-export function isReplicated(generated: string, version: number): boolean {
-  return generated === "" || (generated === "s" && version >= GENERATED_VERSION);
+  return rows;
 }
 
 interface CatalogType {

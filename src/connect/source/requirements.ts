@@ -7,7 +7,6 @@ import {
   type CatalogServer,
   type CatalogTable,
   GENERATED_VERSION,
-  isReplicated,
   type Publication,
 } from "./catalog.ts";
 import type { WantedTable } from "./format.ts";
@@ -44,7 +43,9 @@ export function copiedColumns(
   version: number,
 ): CatalogColumn[] {
   return columns.filter(
-    ({ generated, name }) => isReplicated(generated, version) && (only?.includes(name) ?? true),
+    ({ generated, name }) =>
+      (generated === "" || (generated === "s" && version >= GENERATED_VERSION)) &&
+      (only?.includes(name) ?? true),
   );
 }
 

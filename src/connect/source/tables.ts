@@ -1,16 +1,10 @@
 /** Routes each change and each row of a snapshot to its table's topic, or to the outbox. */
-import type { Client } from "pg";
+import { type Client, escapeIdentifier } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import {
-  type CatalogServer,
-  isAnyNew,
-  isReplicated,
-  readAttributes,
-  TypeNames,
-} from "./catalog.ts";
+import { type CatalogServer, isAnyNew, readColumns, TypeNames } from "./catalog.ts";
 import { fieldFacts, partFact } from "./core/facts.ts";
-import { type Attribute, listedNames } from "./core/listed-columns.ts";
+import { listedNames, type NumberedColumn } from "./core/listed-columns.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -50,8 +44,8 @@ type Route = { readonly wanted: WantedTable; readonly shape: RowShape | undefine
 
 interface Described {
   readonly columns: readonly TypedColumn[];
-  /** Only if the file lists columns. */
-  readonly attributes: readonly Attribute[];
+  /** The table's columns in the catalog, if the file lists some. */
+  readonly now: readonly NumberedColumn[];
 }
 
 export class Tables {
@@ -121,12 +115,12 @@ export class Tables {
 
   async describe(oid: number, description: Description): Promise<void> {
     const { columns, logsWholeRows, partitions, xid } = description;
-    const { client, server, state } = this.#options;
+    const { client, state } = this.#options;
     const wanted = this.#wanted(oid);
     await this.#visibility.reach(xid);
     this.#described.set(oid, {
       columns: await this.#types.of(columns),
-      attributes: wanted?.columns ? await readAttributes(client, oid, server.version) : [],
+      now: wanted?.columns ? await readColumns(client, oid) : [],
     });
     this.#routes.delete(oid);
     if (wanted?.topic === undefined) return;
@@ -150,7 +144,7 @@ export class Tables {
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
     if (shape === undefined) {
-      this.#skip(wanted, "after a migration, their listed columns could not be told from others");
+      this.#skip(wanted, "they are from a migration in which a listed column had another name");
     } else if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
@@ -186,13 +180,8 @@ export class Tables {
       return;
     const { key, oid } = table;
     const columns = copiedColumns(wanted, table, found.server.version);
-    const layout = wanted.columns && {
-      numbers: table.columns.flatMap(({ generated, number }) =>
-        isReplicated(generated, found.server.version) ? number : [],
-      ),
-      listed: columns.map(({ name, number }) => ({ name, number })),
-    };
-    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], layout };
+    const copied = wanted.columns && columns.map(({ name, number }) => ({ name, number }));
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], copied };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
     const estimate = leaves.reduce((sum, { estimatedRows }) => sum + estimatedRows, 0);
@@ -261,15 +250,22 @@ export class Tables {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const { attributes, columns } = this.#described.get(oid)!;
+      const { columns, now } = this.#described.get(oid)!;
       const keyForm = keyFormOf(columns, stored.key);
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));
       const names = columns.map(({ name }) => name);
-      const only =
-        wanted.columns && stored.layout
-          ? listedNames(names, { file: wanted.columns, now: attributes, layout: stored.layout })
-          : (wanted.columns ?? names);
+      const { columns: file } = wanted;
+      const { copied } = stored;
+      const only = file && copied ? listedNames(names, { copied, file, now }) : (file ?? names);
+      // With the new name in the file, the change can be copied after all.
+      const missing = only
+        ? undefined
+        : file?.find((name) => now.every((each) => each.name !== name));
+      if (missing !== undefined && now.length > 0)
+        throw stopped(
+          `${stored.name} no longer has the column ${escapeIdentifier(missing)}. In columns, give its new name, or remove it`,
+        );
       const shape =
         only && new RowShape(columns, { key: stored.key, only, format: settings.format });
       route = { wanted, shape };

@@ -6,7 +6,7 @@ import type { Transport } from "../../src/client/cluster/transport.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
 import type { ListenerApi } from "../../src/server/access/broker-api.ts";
 import type { FetchSink } from "../../src/server/operations/fetch/fetch-api.ts";
-import type { ProduceOne } from "../../src/server/operations/produce/produce-api.ts";
+import type { PartitionProduce } from "../../src/server/operations/produce/produce-api.ts";
 import { fakeBroker } from "../unit/api/listener-fixture.ts";
 
 export interface ClientTransportSubject {
@@ -115,7 +115,7 @@ export function clientTransportSuite(
     });
 
     test("requests keep their order and their bytes, answers come to whom they belong", async () => {
-      const asked: ProduceOne[] = [];
+      const asked: PartitionProduce[] = [];
       const produce: ListenerApi["produce"] = async (one) => {
         asked.push(one);
         const baseOffset = 10 * asked.length;

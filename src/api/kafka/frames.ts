@@ -39,7 +39,7 @@ export class FrameSplitter {
   /** The received chunks of the incomplete frame, including its length prefix. */
   #parts: Uint8Array[] = [];
   /** The buffer of the incomplete frame, which replaces `#parts`. */
-  #whole: Uint8Array | undefined;
+  #frameBuffer: Uint8Array | undefined;
   #heldBytes = 0;
   /** The size of the incomplete frame; -1 until its length prefix has arrived. */
   #sizeBytes = -1;
@@ -58,12 +58,12 @@ export class FrameSplitter {
 
   /** The memory of the incomplete frame. */
   get allocatedBytes(): number {
-    return this.#whole?.length ?? this.#heldBytes;
+    return this.#frameBuffer?.length ?? this.#heldBytes;
   }
 
   /** The place of the bytes that the incomplete frame lacks, if it has a buffer. */
   get space(): Uint8Array | undefined {
-    return this.#whole?.subarray(this.#heldBytes);
+    return this.#frameBuffer?.subarray(this.#heldBytes);
   }
 
   /** Takes the next bytes of the stream; returns the frames that they complete, in order. */
@@ -90,8 +90,8 @@ export class FrameSplitter {
         this.#allocateIfDue();
         break;
       }
-      const whole = this.#heldBytes === 0 ? rest : this.#complete(rest.subarray(0, missing));
-      frames.push(whole.subarray(LENGTH_BYTES, this.#sizeBytes));
+      const frame = this.#heldBytes === 0 ? rest : this.#complete(rest.subarray(0, missing));
+      frames.push(frame.subarray(LENGTH_BYTES, this.#sizeBytes));
       this.#sizeBytes = -1;
       if (rest.length === missing) break;
       rest = rest.subarray(missing);
@@ -106,21 +106,21 @@ export class FrameSplitter {
 
   #allocateIfDue(): void {
     const size = this.#sizeBytes;
-    if (this.#whole !== undefined || size < ALLOCATED_LEAST_BYTES) return;
+    if (this.#frameBuffer !== undefined || size < ALLOCATED_LEAST_BYTES) return;
     if (this.#heldBytes < size * this.#allocateAt.share) return;
     if (size - this.#heldBytes > this.#allocateAt.missingBytes) return;
     const parts = this.#release();
-    this.#whole = new Uint8Array(size);
+    this.#frameBuffer = new Uint8Array(size);
     for (const part of parts) this.#hold(part);
   }
 
   #hold(bytes: Uint8Array): void {
-    const whole = this.#whole;
+    const frame = this.#frameBuffer;
     const at = this.#heldBytes;
     this.#heldBytes += bytes.length;
-    if (whole !== undefined) {
-      const isInPlace = bytes.buffer === whole.buffer && bytes.byteOffset === at;
-      if (!isInPlace) whole.set(bytes, at);
+    if (frame !== undefined) {
+      const isInPlace = bytes.buffer === frame.buffer && bytes.byteOffset === at;
+      if (!isInPlace) frame.set(bytes, at);
       return;
     }
     const last = this.#parts.at(-1);
@@ -133,8 +133,8 @@ export class FrameSplitter {
   }
 
   #release(): Uint8Array[] {
-    const parts = this.#whole === undefined ? this.#parts : [this.#whole];
-    this.#whole = undefined;
+    const parts = this.#frameBuffer === undefined ? this.#parts : [this.#frameBuffer];
+    this.#frameBuffer = undefined;
     this.#parts = [];
     this.#heldBytes = 0;
     return parts;

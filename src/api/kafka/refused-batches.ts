@@ -13,7 +13,10 @@ import { ERRORS, type ErrorCode } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { type BatchHeader, lastSequence, readBatchHeader } from "../../core/record/batch.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { ProduceOne, ProduceResult } from "../../server/operations/produce/produce-api.ts";
+import type {
+  PartitionProduce,
+  ProduceResult,
+} from "../../server/operations/produce/produce-api.ts";
 
 /** Beyond this, the oldest refusal is forgotten. */
 const REMEMBERED_COUNT = 10_000;
@@ -40,16 +43,16 @@ class RefusedBatches {
 
   /** Takes the failure of a batch, and returns the result that its producer gets. */
   settle(
-    one: ProduceOne,
+    request: PartitionProduce,
     failed: ProduceResult,
-    produce: (one: ProduceOne) => Promise<ProduceResult>,
+    produce: (request: PartitionProduce) => Promise<ProduceResult>,
   ): ProduceResult | Promise<ProduceResult> {
-    const header = headerOf(one.batch);
+    const header = headerOf(request.batch);
     if (header === undefined || header.producerId < 0 || failed.error === undefined) return failed;
     // The key holds the name, which a client can make as long as it likes.
-    if (one.topic.length > LIMITS.topicNameCharacters) return failed;
+    if (request.topic.length > LIMITS.topicNameCharacters) return failed;
     const { code } = failed.error;
-    const key = `${header.producerId} ${header.producerEpoch} ${one.partition} ${one.topic}`;
+    const key = `${header.producerId} ${header.producerEpoch} ${request.partition} ${request.topic}`;
     if (FINAL.has(code) || TOO_LARGE.has(code)) {
       const mayBeSplit = TOO_LARGE.has(code) && header.recordsCount > 1;
       this.#remember(key, header, mayBeSplit);
@@ -64,7 +67,7 @@ class RefusedBatches {
     const refusal = code === "UNKNOWN_PRODUCER_ID" ? this.#refusals.get(key) : undefined;
     if (refusal === undefined || header.baseSequence <= refusal.lastSequence) return failed;
     if (header.baseSequence === refusal.lastSequence + 1) {
-      if (!refusal.mayBeSplit) return produce({ startsAnywhere: true, ...one });
+      if (!refusal.mayBeSplit) return produce({ startsAnywhere: true, ...request });
       refusal.mayBeSplit = false;
     }
     // The parts of a split batch and the batches in between come first.

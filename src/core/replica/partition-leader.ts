@@ -96,7 +96,7 @@ export class PartitionLeader {
   #logEndOffset: Offset;
   #durableEndOffset: Offset;
   #highWatermark: Offset;
-  #membersEnd: Offset;
+  #isrEndOffset: Offset;
   #inFlight: readonly BrokerId[] | undefined;
   #leaving: readonly Leaving[] = [];
   /** Members of proposals whose responses were lost. They count until newer metadata arrives. */
@@ -126,7 +126,7 @@ export class PartitionLeader {
     this.#logEndOffset = options.logEndOffset;
     this.#durableEndOffset = options.durableEndOffset;
     this.#highWatermark = options.highWatermark;
-    this.#membersEnd = options.logEndOffset;
+    this.#isrEndOffset = options.logEndOffset;
     this.#updateMaximalIsr();
     this.#syncFollowers(options.nowMs);
     this.#maybeRaiseHighWatermark();
@@ -166,8 +166,8 @@ export class PartitionLeader {
    * The log end that all members have, and at least the epoch's start. Unlike the high watermark, it
    * advances below `min.insync.replicas`.
    */
-  get membersEnd(): Offset {
-    return this.#membersEnd;
+  get isrEndOffset(): Offset {
+    return this.#isrEndOffset;
   }
 
   *followers(): IterableIterator<{
@@ -332,7 +332,7 @@ export class PartitionLeader {
    * shutting down).
    *
    * A follower joins (P8) when its current incarnation has an open stream, it is durable up to
-   * `membersEnd`, and it has deleted the records that the leader has deleted.
+   * `isrEndOffset`, and it has deleted the records that the leader has deleted.
    * It must also have a directory: without one its storage has failed and its reports are stale.
    *
    * A follower leaves when its stream has been broken for `brokenStreamMs`, it has lost its tail, or
@@ -385,7 +385,7 @@ export class PartitionLeader {
     const dropAll = (group: readonly Leaving[], neededCount: number): void => {
       if (group.length === 0) return;
       const rest = members.filter(
-        (one) => !group.some(({ brokerId }) => brokerId === one.brokerId),
+        (member) => !group.some(({ brokerId }) => brokerId === member.brokerId),
       );
       if (rest.length < neededCount) return;
       members = rest;
@@ -497,7 +497,7 @@ export class PartitionLeader {
       follower.brokenSinceMs === undefined &&
       !follower.lostTail &&
       follower.brokerEpoch === brokerEpoch &&
-      follower.durableEnd >= this.#membersEnd &&
+      follower.durableEnd >= this.#isrEndOffset &&
       follower.logStartOffset >= this.#logStartOffset
     );
   }
@@ -550,7 +550,7 @@ export class PartitionLeader {
       const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;
       if (durableEnd < lowest) lowest = durableEnd;
     }
-    if (lowest > this.#membersEnd) this.#membersEnd = lowest;
+    if (lowest > this.#isrEndOffset) this.#isrEndOffset = lowest;
     if (this.underMinIsr) return false;
     if (lowest <= this.#highWatermark) return false;
     assert(lowest <= this.#logEndOffset, "the high watermark stays within the log");

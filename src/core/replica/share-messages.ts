@@ -13,7 +13,7 @@ export interface BrokerBatch {
   readonly topicId?: TopicId;
   readonly partition: PartitionIndex;
   readonly batch: Uint8Array;
-  /** See `ProduceOne.isLetters`. */
+  /** See `PartitionProduce.isLetters`. */
   readonly isLetters?: boolean;
   /** The topic of the letters' jobs. */
   readonly source?: string;

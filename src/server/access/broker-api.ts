@@ -46,7 +46,7 @@ import type {
   ListOffsetOne,
   ListOffsetResult,
 } from "../operations/fetch/offsets-api.ts";
-import type { ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import type { PartitionProduce, ProduceResult } from "../operations/produce/produce-api.ts";
 import type { AbortPartitionTransaction } from "../operations/transactions/marker-writer.ts";
 import type { ShareApi } from "../queues/share/share-api.ts";
 import type { ScheduleApi } from "../schedules/schedule-api.ts";
@@ -97,10 +97,10 @@ export interface BrokerApi {
     quota?: MutationQuota,
   ): Promise<readonly (TopicImage | (ItemError & { readonly name: string }))[]>;
   /** Never rejects: errors are in the result. */
-  produce(one: ProduceOne): Promise<ProduceResult>;
+  produce(request: PartitionProduce): Promise<ProduceResult>;
   /** `memory` is shared with other fetches. Default: no shared limit. */
   openFetch(sink: FetchSink, memory?: FetchMemory): FetchStreamControl;
-  fetchOnce(ones: readonly PartitionFetch[], options: FetchOptions): PendingFetch;
+  fetchOnce(partitions: readonly PartitionFetch[], options: FetchOptions): PendingFetch;
   /** Here and in the other lookups, `timeoutMs` limits the wait for a partition that is opening. */
   listOffsets(
     items: readonly ListOffsetOne[],

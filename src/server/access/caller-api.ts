@@ -332,9 +332,11 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
     return this.#quotas?.record(this.caller, key, extraBytes) ?? 0;
   }
 
-  produce(one: Args<"produce">[0]): Result<"produce"> {
-    this.#quotas?.record(this.caller, "producer_byte_rate", one.batch.length);
-    return this.#broker.produce(one.caller === undefined ? { caller: this.caller, ...one } : one);
+  produce(request: Args<"produce">[0]): Result<"produce"> {
+    this.#quotas?.record(this.caller, "producer_byte_rate", request.batch.length);
+    return this.#broker.produce(
+      request.caller === undefined ? { caller: this.caller, ...request } : request,
+    );
   }
 
   /** Any client can claim this, so it grants no right. It keeps ordinary consumers off `__scheduled`. */
@@ -348,9 +350,9 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
     return this.#quotas?.openFetch(this.caller, sink, open) ?? open(sink);
   }
 
-  fetchOnce(...[ones, options]: Args<"fetchOnce">): Result<"fetchOnce"> {
+  fetchOnce(...[partitions, options]: Args<"fetchOnce">): Result<"fetchOnce"> {
     const fetch = (limited: typeof options): Result<"fetchOnce"> =>
-      this.#broker.fetchOnce(ones, this.isMirror ? { ...limited, isMirror: true } : limited);
+      this.#broker.fetchOnce(partitions, this.isMirror ? { ...limited, isMirror: true } : limited);
     return this.#quotas?.fetchOnce(this.caller, options, fetch) ?? fetch(options);
   }
 

@@ -91,7 +91,7 @@ import type { MetadataBarrier } from "../operations/metadata-barrier.ts";
 import { OPENING_WAIT_MS, type Wanted } from "../operations/openings.ts";
 import { Partitions } from "../operations/partitions.ts";
 import { ProduceService } from "../operations/produce/produce.ts";
-import type { ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import type { PartitionProduce, ProduceResult } from "../operations/produce/produce-api.ts";
 import { ProducerIds } from "../operations/produce/producer-ids.ts";
 import { SchemaDemands } from "../operations/produce/schema-demands.ts";
 import { SCHEMAS_TOPIC, SchemaLog } from "../operations/schema-log.ts";
@@ -224,7 +224,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
       groups,
       partitions: this.#partitions,
       topics: this.#topics,
-      produce: (one) => this.#produceService.produce(one),
+      produce: (request) => this.#produceService.produce(request),
     });
     this.#producerIds = new ProducerIds(async () => {
       const { brokerEpoch } = session;
@@ -260,7 +260,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     this.#shareGroups = new ShareCoordination(ports, {
       lifecycle,
       groups: this.#groups,
-      produce: (one) => this.produce(one),
+      produce: (request) => this.produce(request),
     });
     this.#shares = brokerShares(ports, {
       config,
@@ -276,7 +276,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
       lifecycle,
       barrier,
       partitions: this.#partitions,
-      produce: (one) => this.#produceService.produce(one),
+      produce: (request) => this.#produceService.produce(request),
       newProducerId: async () => (await this.#producerIds.init()).producerId,
       send: (leader, batch) => this.#shareGroups.links.produce(leader, batch),
     });
@@ -425,14 +425,14 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     return this.#topics.find(names, allowAutoCreate, quota);
   }
 
-  produce(one: ProduceOne): Promise<ProduceResult> {
-    return this.#produceService.whenOpen(one, (ready) => this.#produceNow(ready));
+  produce(request: PartitionProduce): Promise<ProduceResult> {
+    return this.#produceService.whenOpen(request, (ready) => this.#produceNow(ready));
   }
 
-  #produceNow(one: ProduceOne): Promise<ProduceResult> {
-    if (one.topic === SCHEMAS_TOPIC) return this.schemaLog.produce(one);
-    if (one.topic === SCHEDULED_TOPIC) return this.#schedules.produce(one);
-    return this.#produceService.produce(one);
+  #produceNow(request: PartitionProduce): Promise<ProduceResult> {
+    if (request.topic === SCHEMAS_TOPIC) return this.schemaLog.produce(request);
+    if (request.topic === SCHEDULED_TOPIC) return this.#schedules.produce(request);
+    return this.#produceService.produce(request);
   }
 
   /** Undefined for an internal topic, whose owner decides what it accepts. */
@@ -456,8 +456,8 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     return fetch;
   }
 
-  fetchOnce(ones: readonly PartitionFetch[], options: FetchOptions): PendingFetch {
-    const fetch = new DelayedFetch(this.#ports, ones, {
+  fetchOnce(partitions: readonly PartitionFetch[], options: FetchOptions): PendingFetch {
+    const fetch = new DelayedFetch(this.#ports, partitions, {
       partitions: this.#partitions,
       traffic: this.#traffic,
       selector: this.#selector,

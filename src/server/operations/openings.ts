@@ -84,10 +84,10 @@ export class Openings {
     maxWaitMs: number,
     anyReplica = false,
   ): Promise<unknown> | undefined {
-    const pending = all.filter((one) => this.#isPending(one, anyReplica));
+    const pending = all.filter((wanted) => this.#isPending(wanted, anyReplica));
     if (pending.length === 0) return undefined;
     const timeoutMs = Math.max(FETCH_WAIT_MS, pending.length < all.length ? 0 : maxWaitMs);
-    return Promise.all(pending.map((one) => this.run(one, timeoutMs, () => undefined)));
+    return Promise.all(pending.map((wanted) => this.run(wanted, timeoutMs, () => undefined)));
   }
 
   #wait(wanted: Wanted, timeoutMs: number, proceed: () => void): void {

@@ -228,7 +228,7 @@ export function partitionError(
 }
 
 /** Whether the replica is a follower, which may be behind the leader (KIP-392). */
-export function follows(replica: ReadableReplica): boolean {
+export function isFollower(replica: ReadableReplica): boolean {
   return !(replica instanceof LeaderReplica);
 }
 
@@ -237,14 +237,17 @@ export function follows(replica: ReadableReplica): boolean {
  * judge it (KIP-392). Clients then ask the leader and keep their position, which some would reset
  * after OFFSET_OUT_OF_RANGE.
  */
-export function leaderKnows(replica: ReadableReplica, offset: Offset): ItemError {
+export function offsetNotAvailable(replica: ReadableReplica, offset: Offset): ItemError {
   const { topic, partition } = replica.name;
   const message = `offset ${offset} of ${topic}-${partition} is not on this follower: ask the leader`;
   return { code: "OFFSET_NOT_AVAILABLE", message };
 }
 
-export function outOfRange({ whole, highWatermark }: ReadableReplica, offset: Offset): ItemError {
-  const message = `offset ${offset} is outside ${whole.logStartOffset} to ${highWatermark}`;
+export function outOfRange(
+  { unifiedLog, highWatermark }: ReadableReplica,
+  offset: Offset,
+): ItemError {
+  const message = `offset ${offset} is outside ${unifiedLog.logStartOffset} to ${highWatermark}`;
   return { code: "OFFSET_OUT_OF_RANGE", message };
 }
 

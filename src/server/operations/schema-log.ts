@@ -28,7 +28,7 @@ import type { LeaderReplica } from "../replication/leader-replica.ts";
 import { checkSettled } from "./fetch/offset-lookup.ts";
 import type { MetadataBarrier } from "./metadata-barrier.ts";
 import { epochRefusal, itemError, type Partitions, topicRefusal } from "./partitions.ts";
-import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
+import type { PartitionProduce, ProduceResult } from "./produce/produce-api.ts";
 import type { Topics } from "./topics.ts";
 
 export { SCHEMAS_TOPIC };
@@ -79,7 +79,7 @@ export interface SchemaLogOptions {
   readonly topics: Pick<Topics, "ensure">;
   readonly barrier: Pick<MetadataBarrier, "pass">;
   readonly groups: GroupsConfig;
-  readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
+  readonly produce: (request: PartitionProduce) => Promise<ProduceResult>;
 }
 
 export class SchemaLog {
@@ -140,8 +140,8 @@ export class SchemaLog {
   }
 
   /** A client's batch. All batches wait for the same scan, so they keep their order. */
-  async produce(one: ProduceOne): Promise<ProduceResult> {
-    const leader = this.#options.partitions.leader(SCHEMAS_TOPIC, one.partition);
+  async produce(request: PartitionProduce): Promise<ProduceResult> {
+    const leader = this.#options.partitions.leader(SCHEMAS_TOPIC, request.partition);
     try {
       if (leader !== undefined) await this.#scan(leader);
       if (leader?.closed) throw leaderChanged();
@@ -159,7 +159,7 @@ export class SchemaLog {
         leader: undefined,
       };
     }
-    return await this.#options.produce(one);
+    return await this.#options.produce(request);
   }
 
   /** Returns committed records. A reader whose position is not in this log starts again. */

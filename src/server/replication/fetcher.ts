@@ -46,7 +46,7 @@ interface Fetch {
   retry: Timer | undefined;
   retriesCount: number;
   /** Received bytes that are not yet durable, with the end offset at which they will be. */
-  readonly owed: { readonly end: Offset; readonly bytes: number }[];
+  readonly undurable: { readonly end: Offset; readonly bytes: number }[];
 }
 
 export class ReplicationFetcher {
@@ -108,7 +108,7 @@ export class ReplicationFetcher {
       handle: -1,
       retry: undefined,
       retriesCount: 0,
-      owed: [],
+      undurable: [],
     };
     this.#fetches.set(replica, fetch);
     replica.log.compaction.onCleaned = () => this.onDurable(replica);
@@ -127,7 +127,7 @@ export class ReplicationFetcher {
   onDurable(replica: FollowerReplica): void {
     const fetch = this.#fetches.get(replica);
     if (fetch === undefined) return;
-    this.#repay(fetch, replica.log.durableEndOffset);
+    this.#returnCredit(fetch, replica.log.durableEndOffset);
     this.#dirty.add(fetch);
     this.#report.schedule();
   }
@@ -199,7 +199,7 @@ export class ReplicationFetcher {
 
   /** Stops the fetch. Data that still arrives for its handle is dropped. */
   #halt(fetch: Fetch): void {
-    this.#repay(fetch, Number.POSITIVE_INFINITY);
+    this.#returnCredit(fetch, Number.POSITIVE_INFINITY);
     if (fetch.handle >= 0) this.#byHandle.delete(fetch.handle);
     fetch.handle = -1;
     fetch.retry?.cancel();
@@ -254,7 +254,7 @@ export class ReplicationFetcher {
       // Only a successful append resets the backoff, because a full disk refuses every frame.
       if (bytes > 0) fetch.retriesCount = 0;
       // Progress is reported once the bytes are durable. The leader does not need it earlier.
-      if (bytes > 0) fetch.owed.push({ end: fetch.replica.log.logEndOffset, bytes });
+      if (bytes > 0) fetch.undurable.push({ end: fetch.replica.log.logEndOffset, bytes });
     }
     if (receivedBytes > 0) {
       this.#ports.meter.count(
@@ -291,14 +291,17 @@ export class ReplicationFetcher {
     fetch.replica.onChangeNeeded(change);
   }
 
-  #repay(fetch: Fetch, durableEnd: Offset): void {
-    const { owed } = fetch;
+  #returnCredit(fetch: Fetch, durableEnd: Offset): void {
+    const { undurable } = fetch;
     let count = 0;
-    while (count < owed.length && (owed[count] as Fetch["owed"][number]).end <= durableEnd) {
-      this.#creditBytes += (owed[count] as Fetch["owed"][number]).bytes;
+    while (
+      count < undurable.length &&
+      (undurable[count] as Fetch["undurable"][number]).end <= durableEnd
+    ) {
+      this.#creditBytes += (undurable[count] as Fetch["undurable"][number]).bytes;
       count++;
     }
-    if (count > 0) owed.splice(0, count);
+    if (count > 0) undurable.splice(0, count);
   }
 
   #sendReport(): void {

@@ -20,12 +20,12 @@ import type { ProducerState } from "../../core/replica/producer-states.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import type { LeaderListener, ReadableReplica } from "./readable-replica.ts";
-import type { WholeLog } from "./whole-log.ts";
+import type { UnifiedLog } from "./unified-log.ts";
 
 export interface FollowerReplicaOptions {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
-  readonly whole: WholeLog;
+  readonly unifiedLog: UnifiedLog;
   readonly leaderId: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
   readonly highWatermark: Offset;
@@ -47,12 +47,12 @@ export interface FollowerReplicaOptions {
 }
 
 /**
- * What must happen before this replica can fetch again. `cut` truncates the log to the offset.
+ * What must happen before this replica can fetch again. `truncate` ends the log at the offset.
  * `reset` empties the log and restarts it at the offset. `wait` stops fetching for this leader
  * epoch.
  */
 export type LogChange =
-  | { readonly action: "cut"; readonly offset: Offset }
+  | { readonly action: "truncate"; readonly offset: Offset }
   | {
       readonly action: "reset";
       readonly offset: Offset;
@@ -63,7 +63,7 @@ export type LogChange =
 export class FollowerReplica implements ReadableReplica {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
-  readonly whole: WholeLog;
+  readonly unifiedLog: UnifiedLog;
   readonly leaderId: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
   readonly #ports: Ports;
@@ -83,7 +83,7 @@ export class FollowerReplica implements ReadableReplica {
   constructor(ports: Ports, options: FollowerReplicaOptions) {
     this.#ports = ports;
     this.name = options.name;
-    this.whole = options.whole;
+    this.unifiedLog = options.unifiedLog;
     this.log = options.log;
     this.leaderId = options.leaderId;
     this.leaderEpoch = options.leaderEpoch;
@@ -231,7 +231,9 @@ export class FollowerReplica implements ReadableReplica {
       const own = log.epochs.endOf(epoch, log.logEndOffset);
       const target = Math.min(own.endOffset, endOffset);
       if (target < log.logStartOffset) return this.#reset(refusal);
-      return this.#mayRemoveFrom(target) ? { action: "cut", offset: target } : { action: "wait" };
+      return this.#mayRemoveFrom(target)
+        ? { action: "truncate", offset: target }
+        : { action: "wait" };
     }
     return refusal.error === "OFFSET_OUT_OF_RANGE" ? this.#reset(refusal) : undefined;
   }

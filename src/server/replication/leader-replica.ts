@@ -32,7 +32,7 @@ import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { AckQueue, type AckWaiter } from "./ack-queue.ts";
 import type { LeaderTap } from "./leader-tap.ts";
 import type { LeaderListener, ReadableReplica } from "./readable-replica.ts";
-import type { WholeLog } from "./whole-log.ts";
+import type { UnifiedLog } from "./unified-log.ts";
 
 export interface FollowerListener extends LeaderListener {
   onAppended(): void;
@@ -44,7 +44,7 @@ export interface LeaderReplicaOptions {
   readonly self: BrokerId;
   readonly name: ReplicaName;
   readonly log: PartitionLog;
-  readonly whole: WholeLog;
+  readonly unifiedLog: UnifiedLog;
   readonly state: PartitionState;
   readonly config: TopicConfig;
   readonly highWatermark: Offset;
@@ -67,7 +67,7 @@ function directoryOf({ replicas, directories }: PartitionState, id: BrokerId): s
 export class LeaderReplica implements ReadableReplica {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
-  readonly whole: WholeLog;
+  readonly unifiedLog: UnifiedLog;
   readonly leaderEpoch: LeaderEpoch;
   /** The log end when this replica became leader. */
   readonly epochStartOffset: Offset;
@@ -83,20 +83,20 @@ export class LeaderReplica implements ReadableReplica {
   readonly #matched: Set<BrokerId>;
   readonly #readers = new Set<LeaderListener>();
   /** These wait for the high watermark, for the end that all members have, and for the local disk. */
-  readonly #replicated = new AckQueue();
-  readonly #inSync = new AckQueue();
-  readonly #durable = new AckQueue();
+  readonly #highWatermarkWaiters = new AckQueue();
+  readonly #isrWaiters = new AckQueue();
+  readonly #localDiskWaiters = new AckQueue();
   /** DeleteRecords requests, which wait for the low watermark. */
-  readonly #deleting = new AckQueue();
+  readonly #lowWatermarkWaiters = new AckQueue();
   #config: TopicConfig;
   #state: PartitionState;
   #expiry: { readonly timer: Timer; readonly atMs: number } | undefined;
   /** Runs while the high watermark waits for a follower that is about to join the ISR. */
-  #removal: Timer | undefined;
-  #joining: Timer | undefined;
+  #removalTimer: Timer | undefined;
+  #joiningTimer: Timer | undefined;
   #closed = false;
   /** When the local disk last made progress. Initially, when this replica became leader. */
-  diskMovedMs: number;
+  diskProgressMs: number;
   /** Backoff after a refused ISR proposal. Without it every progress report would cause a retry. */
   isrNotBeforeMs = 0;
   /** Set only while a record is traced. */
@@ -106,7 +106,7 @@ export class LeaderReplica implements ReadableReplica {
     const { log, state, config } = options;
     this.#ports = ports;
     this.name = options.name;
-    this.whole = options.whole;
+    this.unifiedLog = options.unifiedLog;
     this.log = log;
     this.leaderEpoch = state.leaderEpoch;
     this.epochStartOffset = log.logEndOffset;
@@ -116,7 +116,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#onIsrDue = options.onIsrDue;
     this.#onDiskFull = options.onDiskFull;
     this.#onDeleted = options.onDeleted;
-    this.diskMovedMs = ports.clock.monotonicMs();
+    this.diskProgressMs = ports.clock.monotonicMs();
     this.#waits = new WriteWaits(options.self);
     this.#cleaned = new FollowersCleaned(options.self, state.replicas, log.compaction);
     log.compaction.onCleaned = () => this.#announceCleaned();
@@ -170,8 +170,9 @@ export class LeaderReplica implements ReadableReplica {
   /** The numbers of produce and DeleteRecords requests that are waiting for a response. */
   get waiting(): { readonly producesCount: number; readonly deletesCount: number } {
     return {
-      producesCount: this.#replicated.size + this.#inSync.size + this.#durable.size,
-      deletesCount: this.#deleting.size,
+      producesCount:
+        this.#highWatermarkWaiters.size + this.#isrWaiters.size + this.#localDiskWaiters.size,
+      deletesCount: this.#lowWatermarkWaiters.size,
     };
   }
 
@@ -192,7 +193,7 @@ export class LeaderReplica implements ReadableReplica {
 
   /** Assigns the batch its offsets and leader epoch, appends it and returns its base offset. */
   append(batch: Batch): Offset {
-    const { log, whole } = this;
+    const { log, unifiedLog } = this;
     const placed = placeBatch(batch, {
       baseOffset: log.logEndOffset,
       leaderEpoch: this.leaderEpoch,
@@ -200,7 +201,7 @@ export class LeaderReplica implements ReadableReplica {
     const times = withAppend(log.appendTimes, placed.header, {
       nowMs: this.#ports.clock.wallMs(),
       retentionMs: this.config.retentionMs,
-      logStartOffset: whole.logStartOffset,
+      logStartOffset: unifiedLog.logStartOffset,
     });
     if (times !== log.appendTimes) log.setAppendTimes(times);
     return this.appendPlaced([placed]);
@@ -209,9 +210,9 @@ export class LeaderReplica implements ReadableReplica {
   /** Before copied batches. The times of earlier records stay, because a mirror may outlast its source's. */
   takeAppendTimes(copied: AppendTimes): void {
     checkAppendTimes(copied);
-    const { log, whole } = this;
+    const { log, unifiedLog } = this;
     if (copied.length > 0)
-      log.setAppendTimes(followedBy(log.appendTimes, copied, whole.logStartOffset));
+      log.setAppendTimes(followedBy(log.appendTimes, copied, unifiedLog.logStartOffset));
   }
 
   /** Appends all the batches or none. Only a restore or a mirror passes older epochs, and its records keep their age. */
@@ -234,13 +235,13 @@ export class LeaderReplica implements ReadableReplica {
 
   /** Settles the waiter when the high watermark (`acks` -1) or the local disk (1) reaches its end. */
   wait(acks: -1 | 1, waiter: AckWaiter): void {
-    if (acks === 1) this.#waitIn(this.#durable, this.log.durableEndOffset, waiter);
-    else this.#waitIn(this.#replicated, this.#core.highWatermark, waiter);
+    if (acks === 1) this.#waitIn(this.#localDiskWaiters, this.log.durableEndOffset, waiter);
+    else this.#waitIn(this.#highWatermarkWaiters, this.#core.highWatermark, waiter);
   }
 
   /** Settles the waiter when all in-sync replicas have its end, also below `min.insync.replicas`. */
   waitForIsr(waiter: AckWaiter): void {
-    this.#waitIn(this.#inSync, this.#core.membersEnd, waiter);
+    this.#waitIn(this.#isrWaiters, this.#core.isrEndOffset, waiter);
   }
 
   #waitIn(queue: AckQueue, reached: Offset, given: AckWaiter): void {
@@ -256,10 +257,10 @@ export class LeaderReplica implements ReadableReplica {
   /** Called when the local durable end offset has advanced. */
   onDurable(): void {
     this.tap?.onReached("durable", this.log.durableEndOffset);
-    this.diskMovedMs = this.#ports.clock.monotonicMs();
-    this.#waits.onDurable(this.#state.leader, this.log.durableEndOffset, this.diskMovedMs);
+    this.diskProgressMs = this.#ports.clock.monotonicMs();
+    this.#waits.onDurable(this.#state.leader, this.log.durableEndOffset, this.diskProgressMs);
     this.#advance(this.#core.onOwnDurable(this.log.durableEndOffset));
-    if (this.#durable.size > 0) this.#durable.release(this.log.durableEndOffset);
+    if (this.#localDiskWaiters.size > 0) this.#localDiskWaiters.release(this.log.durableEndOffset);
   }
 
   onMetadata(state: PartitionState, config: TopicConfig): void {
@@ -277,8 +278,8 @@ export class LeaderReplica implements ReadableReplica {
     this.#state = state;
     this.#advance(rose);
     // A wait that began below min.insync.replicas may end sooner now.
-    this.#joining?.cancel();
-    this.#joining = undefined;
+    this.#joiningTimer?.cancel();
+    this.#joiningTimer = undefined;
     if (!this.#closed) this.#armJoining();
     this.#onLowWatermark();
     for (const feed of this.#feeds.values()) feed.onLimitChanged();
@@ -347,8 +348,8 @@ export class LeaderReplica implements ReadableReplica {
   #onReplicas(before: readonly BrokerId[], replicas: readonly BrokerId[]): void {
     this.#cleaned.add(replicas);
     if (before.every((id) => replicas.includes(id))) return;
-    this.#removal?.cancel();
-    this.#removal = this.#ports.timers.after(SHORTEST_ABSENCE_MS, () => {
+    this.#removalTimer?.cancel();
+    this.#removalTimer = this.#ports.timers.after(SHORTEST_ABSENCE_MS, () => {
       this.#cleaned.onReplicas(this.#state.replicas);
       this.#announceCleaned();
     });
@@ -439,7 +440,7 @@ export class LeaderReplica implements ReadableReplica {
             new OttlaError(error, `not all eligible replicas have deleted records below ${offset}`),
           );
       };
-      this.#deleting.push({ endOffset: offset, deadlineMs, settle });
+      this.#lowWatermarkWaiters.push({ endOffset: offset, deadlineMs, settle });
       this.#armExpiry(deadlineMs);
     });
   }
@@ -467,13 +468,13 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#closed) return;
     this.#closed = true;
     this.#cleaned.close();
-    this.#removal?.cancel();
+    this.#removalTimer?.cancel();
     this.#expiry?.timer.cancel();
-    this.#joining?.cancel();
-    this.#replicated.failAll(error);
-    this.#inSync.failAll(error);
-    this.#durable.failAll(error);
-    this.#deleting.failAll(error);
+    this.#joiningTimer?.cancel();
+    this.#highWatermarkWaiters.failAll(error);
+    this.#isrWaiters.failAll(error);
+    this.#localDiskWaiters.failAll(error);
+    this.#lowWatermarkWaiters.failAll(error);
     const listeners = [...this.#feeds.values(), ...this.#readers];
     this.#feeds.clear();
     this.#readers.clear();
@@ -482,13 +483,13 @@ export class LeaderReplica implements ReadableReplica {
 
   #advance(hasHighWatermarkRisen: boolean): void {
     if (hasHighWatermarkRisen) this.#onHighWatermark();
-    if (this.#inSync.size > 0) this.#inSync.release(this.#core.membersEnd);
+    if (this.#isrWaiters.size > 0) this.#isrWaiters.release(this.#core.isrEndOffset);
   }
 
   #onHighWatermark(): void {
     this.tap?.onReached("committed", this.#core.highWatermark);
     const { highWatermark } = this.#core;
-    this.#replicated.release(highWatermark);
+    this.#highWatermarkWaiters.release(highWatermark);
     this.log.saveHighWatermark(highWatermark);
     this.#waits.onCommitted(this.#core, this.#ports.clock.monotonicMs());
     for (const feed of this.#feeds.values()) feed.onWatermark();
@@ -497,17 +498,17 @@ export class LeaderReplica implements ReadableReplica {
 
   #armJoining(): void {
     const atMs = this.#core.joiningUntilMs;
-    if (this.#joining !== undefined || atMs === Number.POSITIVE_INFINITY) return;
+    if (this.#joiningTimer !== undefined || atMs === Number.POSITIVE_INFINITY) return;
     const delayMs = Math.max(0, atMs - this.#ports.clock.monotonicMs());
-    this.#joining = this.#ports.timers.after(delayMs, () => {
-      this.#joining = undefined;
+    this.#joiningTimer = this.#ports.timers.after(delayMs, () => {
+      this.#joiningTimer = undefined;
       this.#advance(this.#core.endJoining(this.#ports.clock.monotonicMs()));
       this.#armJoining();
     });
   }
 
   #onLowWatermark(): void {
-    if (this.#deleting.size > 0) this.#deleting.release(this.lowWatermark);
+    if (this.#lowWatermarkWaiters.size > 0) this.#lowWatermarkWaiters.release(this.lowWatermark);
   }
 
   #countIsrChange(before: readonly BrokerId[], after: readonly BrokerId[]): void {
@@ -532,15 +533,15 @@ export class LeaderReplica implements ReadableReplica {
     this.#expiry = undefined;
     const nowMs = this.#ports.clock.monotonicMs();
     const late = this.#core.underMinIsr ? "NOT_ENOUGH_REPLICAS_AFTER_APPEND" : "REQUEST_TIMED_OUT";
-    this.#replicated.expire(nowMs, late);
-    this.#inSync.expire(nowMs, "REQUEST_TIMED_OUT");
-    this.#durable.expire(nowMs, "REQUEST_TIMED_OUT");
-    this.#deleting.expire(nowMs, "REQUEST_TIMED_OUT");
+    this.#highWatermarkWaiters.expire(nowMs, late);
+    this.#isrWaiters.expire(nowMs, "REQUEST_TIMED_OUT");
+    this.#localDiskWaiters.expire(nowMs, "REQUEST_TIMED_OUT");
+    this.#lowWatermarkWaiters.expire(nowMs, "REQUEST_TIMED_OUT");
     const next = Math.min(
-      this.#replicated.earliestDeadlineMs(),
-      this.#inSync.earliestDeadlineMs(),
-      this.#durable.earliestDeadlineMs(),
-      this.#deleting.earliestDeadlineMs(),
+      this.#highWatermarkWaiters.earliestDeadlineMs(),
+      this.#isrWaiters.earliestDeadlineMs(),
+      this.#localDiskWaiters.earliestDeadlineMs(),
+      this.#lowWatermarkWaiters.earliestDeadlineMs(),
     );
     if (next !== Number.POSITIVE_INFINITY) this.#armExpiry(next);
   }

@@ -5,7 +5,7 @@
 import type { ErrorCode } from "../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
-import type { WholeLog } from "./whole-log.ts";
+import type { UnifiedLog } from "./unified-log.ts";
 
 /** A consumer's fetch or a follower's feed, which is notified when there may be more to read. */
 export interface LeaderListener {
@@ -22,7 +22,7 @@ export interface ReadableReplica {
   /** The local log. */
   readonly log: PartitionLog;
   /** The log with its tiered records. Clients read this one. */
-  readonly whole: WholeLog;
+  readonly unifiedLog: UnifiedLog;
   /** The leader epoch in which this replica leads or follows. */
   readonly leaderEpoch: LeaderEpoch;
   /** True once the role or the leader has changed and the readers have been notified. */

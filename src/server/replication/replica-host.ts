@@ -33,7 +33,7 @@ import { LeaderReplica } from "./leader-replica.ts";
 import type { ElectedReplica, RestartPoint } from "./remote-part.ts";
 import { ReplicaTier, type TierOwner } from "./replica-tier.ts";
 import { abortRetiredTransactions } from "./retired-transactions.ts";
-import { WholeLog } from "./whole-log.ts";
+import { UnifiedLog } from "./unified-log.ts";
 
 /** Without a reason, each abort builds an exception, which is half the cost of deleting a topic. */
 const REPLICA_CLOSED = new OttlaError("ABORTED", "the replica was closed");
@@ -153,7 +153,7 @@ export class ReplicaHost {
   }
   /** The log start that clients see. Undefined like `log`. */
   get logStartOffset(): Offset | undefined {
-    return this.#log && new WholeLog(this.#log, this.#tier).logStartOffset;
+    return this.#log && new UnifiedLog(this.#log, this.#tier).logStartOffset;
   }
   get offline(): boolean {
     return this.#offline;
@@ -528,7 +528,7 @@ export class ReplicaHost {
       self: this.#owner.self,
       name: this.name,
       log,
-      whole: new WholeLog(log, this.#tier),
+      unifiedLog: new UnifiedLog(log, this.#tier),
       state,
       config,
       highWatermark: this.#highWatermark,
@@ -588,7 +588,7 @@ export class ReplicaHost {
     const follower = new FollowerReplica(this.#ports, {
       name: this.name,
       log,
-      whole: new WholeLog(log, this.#tier),
+      unifiedLog: new UnifiedLog(log, this.#tier),
       leaderId: state.leader,
       leaderEpoch: state.leaderEpoch,
       highWatermark: this.#highWatermark,
@@ -638,7 +638,7 @@ export class ReplicaHost {
     this.#run(async () => {
       try {
         await this.#raisingStart;
-        if (change.action === "cut") await log.truncateTo(change.offset);
+        if (change.action === "truncate") await log.truncateTo(change.offset);
         else {
           const skips = change.offset > log.logEndOffset && this.#tier.committed() !== undefined;
           const point =

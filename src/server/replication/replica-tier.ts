@@ -9,7 +9,7 @@ import { continuesRemote } from "../../core/tier/joining.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
 import { Serial } from "../storage/serial.ts";
 import type { RemotePart, RemoteTier, RestartPoint } from "./remote-part.ts";
-import type { TieredRecords } from "./whole-log.ts";
+import type { TieredRecords } from "./unified-log.ts";
 
 export interface TierOwner {
   readonly tier: RemoteTier;

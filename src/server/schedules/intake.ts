@@ -12,7 +12,11 @@ import { type Timing, unpack } from "../../core/schedule/records.ts";
 import { isConflictKey, isDuplicateKey } from "../../core/schedule/reservations.ts";
 import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { Admitted, ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import type {
+  Admitted,
+  PartitionProduce,
+  ProduceResult,
+} from "../operations/produce/produce-api.ts";
 import { Admission, type AdmissionOptions } from "./admission.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { StoredState, type StoredStateOptions } from "./stored-state.ts";
@@ -20,13 +24,13 @@ import { StoredState, type StoredStateOptions } from "./stored-state.ts";
 export interface IntakeOptions
   extends StoredStateOptions,
     Pick<AdmissionOptions, "barrier" | "demands" | "topicConfig"> {
-  readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
+  readonly produce: (request: PartitionProduce) => Promise<ProduceResult>;
   readonly scheduler: () => Scheduler | undefined;
 }
 
 /** One batch, from its arrival to its result. */
 interface Write {
-  readonly one: ProduceOne;
+  readonly request: PartitionProduce;
   readonly arrivedMs: number;
   /** The ids that lanes must skip until the result. */
   keys: readonly string[];
@@ -58,10 +62,10 @@ export class Intake {
   }
 
   /** Never rejects. A batch times out also while the index, or a batch ahead of it, is stuck. */
-  produce(one: ProduceOne): Promise<ProduceResult> {
+  produce(request: PartitionProduce): Promise<ProduceResult> {
     const { clock, timers } = this.#ports;
     const write: Write = {
-      one,
+      request,
       arrivedMs: clock.monotonicMs(),
       keys: [],
       duplicates: [],
@@ -69,12 +73,15 @@ export class Intake {
       awaited: new AwaitedDeliveries(),
       state: "waiting",
     };
-    if (one.acks === 0) return this.#resultOf(write);
+    if (request.acks === 0) return this.#resultOf(write);
     return new Promise((resolve) => {
-      const timer = timers.after(Math.min(Math.max(0, one.timeoutMs) + LATE_MS, LONGEST_MS), () => {
-        if (write.state === "waiting") write.state = "timed out";
-        resolve(timedOut(one, `not completed within ${one.timeoutMs} ms`));
-      });
+      const timer = timers.after(
+        Math.min(Math.max(0, request.timeoutMs) + LATE_MS, LONGEST_MS),
+        () => {
+          if (write.state === "waiting") write.state = "timed out";
+          resolve(timedOut(request, `not completed within ${request.timeoutMs} ms`));
+        },
+      );
       void this.#resultOf(write).then((result) => {
         timer.cancel();
         resolve(result);
@@ -84,34 +91,35 @@ export class Intake {
 
   async #resultOf(write: Write): Promise<ProduceResult> {
     const { leader, produce } = this.#options;
-    const { one } = write;
-    const result = await produce({ admit: (batch) => this.#admit(write, batch), ...one });
+    const { request } = write;
+    const result = await produce({ admit: (batch) => this.#admit(write, batch), ...request });
     this.writes.end(write.keys, leader.log.logEndOffset);
     if (result.error !== undefined) return result;
     try {
       if (write.state !== "appended" && result.baseOffset !== NONE)
         await this.#recall(write, result.baseOffset);
     } catch {
-      return timedOut(one, "appended earlier, but the batch cannot be read now");
+      return timedOut(request, "appended earlier, but the batch cannot be read now");
     }
-    if (one.acks !== 0 && !write.awaited.isEmpty) {
+    if (request.acks !== 0 && !write.awaited.isEmpty) {
       const reason = await this.#undelivered(
         write,
         result.baseOffset === NONE ? leader.highWatermark : result.baseOffset + 1,
       );
-      if (reason !== undefined) return timedOut(one, `stored, but not yet in its topic: ${reason}`);
+      if (reason !== undefined)
+        return timedOut(request, `stored, but not yet in its topic: ${reason}`);
     }
     return { duplicates: write.duplicates, conflicts: write.conflicts, ...result };
   }
 
   /** If a record without a delay were acknowledged earlier, the client's next record could overtake it. */
   async #undelivered(
-    { arrivedMs, awaited, one }: Write,
+    { arrivedMs, awaited, request }: Write,
     endOffset: Offset,
   ): Promise<string | undefined> {
     const { clock, timers } = this.#ports;
     // The reason must reach the client before its own timeout blames this broker.
-    const untilMs = arrivedMs + one.timeoutMs - Math.min(LATE_MS, one.timeoutMs / 10);
+    const untilMs = arrivedMs + request.timeoutMs - Math.min(LATE_MS, request.timeoutMs / 10);
     const leftMs = (): number => Math.min(Math.max(0, untilMs - clock.monotonicMs()), LONGEST_MS);
     while (!this.#options.leader.closed) {
       const scheduler = this.#options.scheduler();
@@ -127,7 +135,7 @@ export class Intake {
   /** No other client's batch is appended between this call and the append of its result. */
   async #admit(write: Write, batch: Batch): Promise<Admitted> {
     const { barrier, demands, image, leader, topicConfig } = this.#options;
-    const { acks, caller, timeoutMs, writeRefusal } = write.one;
+    const { acks, caller, timeoutMs, writeRefusal } = write.request;
     const deadlineMs = write.arrivedMs + (acks === 0 ? UNACKNOWLEDGED_WAIT_MS : timeoutMs);
     const stored = this.#stored;
     checkAwaited(write);
@@ -209,7 +217,7 @@ function checkAwaited({ state }: Write): void {
   if (state === "timed out") throw new OttlaError("REQUEST_TIMED_OUT", "the batch has timed out");
 }
 
-function timedOut({ partition, topic }: ProduceOne, why: string): ProduceResult {
+function timedOut({ partition, topic }: PartitionProduce, why: string): ProduceResult {
   const error = { code: "REQUEST_TIMED_OUT", message: `${topic}-${partition}: ${why}` } as const;
   return {
     error,

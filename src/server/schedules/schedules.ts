@@ -15,7 +15,7 @@ import type { SetGauge } from "../../ports/meter.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
 import type { Partitions } from "../operations/partitions.ts";
-import type { ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import type { PartitionProduce, ProduceResult } from "../operations/produce/produce-api.ts";
 import type { SchemaDemands } from "../operations/produce/schema-demands.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 import type { ReplicaHost } from "../replication/replica-host.ts";
@@ -33,7 +33,7 @@ export interface SchedulesOptions
   readonly lifecycle: Pick<Lifecycle, "config" | "configs" | "loader" | "logs" | "replicas">;
   readonly partitions: Partitions;
   readonly demands: SchemaDemands;
-  readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
+  readonly produce: (request: PartitionProduce) => Promise<ProduceResult>;
 }
 
 interface Replica {
@@ -126,12 +126,12 @@ export class Schedules implements ScheduleApi {
   }
 
   /** A client's batch for `__scheduled`. Never rejects. */
-  produce(one: ProduceOne): Promise<ProduceResult> {
+  produce(request: PartitionProduce): Promise<ProduceResult> {
     const { partitions, produce } = this.#options;
-    const leader = partitions.leader(SCHEDULED_TOPIC, one.partition);
-    if (leader !== undefined) return this.#intakeOf(leader).produce(one);
+    const leader = partitions.leader(SCHEDULED_TOPIC, request.partition);
+    if (leader !== undefined) return this.#intakeOf(leader).produce(request);
     // Without a leader here, the batch is refused before its admission.
-    return produce({ admit: () => Promise.reject(new Error("not the leader")), ...one });
+    return produce({ admit: () => Promise.reject(new Error("not the leader")), ...request });
   }
 
   async listSchedules(request: ListSchedules): Promise<ScheduleList> {

@@ -16,7 +16,7 @@ import type {
   StreamedPartition,
 } from "../../../src/server/operations/fetch/fetch-api.ts";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
 } from "../../../src/server/operations/produce/produce-api.ts";
 import type { Incarnation } from "../../../src/simulation/world/sim-node.ts";
@@ -141,7 +141,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
   };
 }
 
-function produce(api: BrokerApi, tap: Tap, one: ProduceOne): Promise<ProduceResult> {
+function produce(api: BrokerApi, tap: Tap, one: PartitionProduce): Promise<ProduceResult> {
   const head = one.acks !== 0 && isWhole(one.batch) ? readBatchHeader(one.batch) : undefined;
   if (head === undefined) return api.produce(one);
   const call: { key: string | undefined } = { key: undefined };

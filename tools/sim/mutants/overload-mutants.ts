@@ -5,7 +5,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "uncommitted-bytes-not-counted",
     file: "src/server/operations/produce/produce.ts",
-    find: "this.#gate.onAppended(leader, one);",
+    find: "this.#gate.onAppended(leader, request);",
     replace: "",
     scenario: "write-flood",
     seeds: "cluster",
@@ -13,7 +13,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "batch-overtakes-waiting-ones",
     file: "src/server/operations/produce/produce.ts",
-    find: "this.#waiting.hasEarlier(leader, one) ||",
+    find: "this.#waiting.hasEarlier(leader, request) ||",
     replace: "",
     scenario: "write-flood",
     seeds: "cluster",

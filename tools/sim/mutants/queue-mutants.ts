@@ -231,7 +231,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
     name: "window-stays-below-the-log-start",
     file: "src/server/queues/share/share-partition.ts",
-    find: "    window?.removeBelow(this.leader.whole.logStartOffset);\n",
+    find: "    window?.removeBelow(this.leader.unifiedLog.logStartOffset);\n",
     replace: "",
     scenario: "queue-log-loses-records",
     seeds: "cluster",

@@ -62,7 +62,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "too-few-replicas-not-refused",
     file: "src/server/operations/produce/produce.ts",
-    find: "if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);",
+    find: "if (isUnderMinIsr) throw leader.log.diskFull ?? notEnoughReplicas(leader, request);",
     replace: "",
     scenario: "leader-without-followers",
     seeds: "cluster",
@@ -184,7 +184,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "joins-without-the-acks-one-backlog",
     file: "src/core/replica/partition-leader.ts",
-    find: "follower.durableEnd >= this.#membersEnd",
+    find: "follower.durableEnd >= this.#isrEndOffset",
     replace: "follower.durableEnd >= this.#highWatermark",
     scenario: "acks-one-backlog-below-min-isr",
     seeds: "cluster",
@@ -216,7 +216,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "joins-below-high-watermark",
     file: "src/core/replica/partition-leader.ts",
-    find: "durableEnd >= this.#membersEnd",
+    find: "durableEnd >= this.#isrEndOffset",
     replace: "durableEnd >= this.#epochStartOffset",
     scenario: "join-while-behind",
     seeds: "cluster",
@@ -224,7 +224,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "joins-below-epoch-start",
     file: "src/core/replica/partition-leader.ts",
-    find: "follower.durableEnd >= this.#membersEnd",
+    find: "follower.durableEnd >= this.#isrEndOffset",
     replace: "follower.durableEnd >= this.#highWatermark",
     scenario: "join-before-epoch-start",
     seeds: "cluster",
@@ -304,7 +304,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "sequence-not-checked",
     file: "src/server/operations/produce/produce.ts",
-    find: ": log.producers.check(batch.header, one.refuseForgotten);",
+    find: ": log.producers.check(batch.header, request.refuseForgotten);",
     replace: ": undefined;",
     scenario: "idempotence",
     seeds: "cluster",
@@ -368,9 +368,9 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "oversized-first-batch-overtaken",
     file: "src/server/operations/produce/produce.ts",
-    find: "const header = peekBatchHeader(one.batch);",
+    find: "const header = peekBatchHeader(request.batch);",
     replace:
-      "const header = one.batch.length > leader.config.maxMessageBytes ? undefined : peekBatchHeader(one.batch);",
+      "const header = request.batch.length > leader.config.maxMessageBytes ? undefined : peekBatchHeader(request.batch);",
     scenario: "oversized-first-batch",
     seeds: "cluster",
   },

@@ -21,7 +21,7 @@ export const SCHEMA_DEMAND_MUTANTS: readonly Mutant[] = [
   {
     name: "written-batch-needs-the-registry",
     file: "src/server/operations/produce/produce.ts",
-    find: "SPARES_RETRIES.has(verdict.code)",
+    find: "WAIVED_FOR_DUPLICATES.has(verdict.code)",
     replace: 'verdict.code === "MESSAGE_TOO_LARGE"',
     scenario: "demanded-schema-in-an-outage",
     seeds: "cluster",

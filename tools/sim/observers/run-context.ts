@@ -33,7 +33,7 @@ import type {
   ListOffsetResult,
 } from "../../../src/server/operations/fetch/offsets-api.ts";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
 } from "../../../src/server/operations/produce/produce-api.ts";
 import type {
@@ -165,7 +165,7 @@ export interface ProduceCall {
   readonly where: Where;
   /** Undefined if the broker does not know the topic. */
   readonly key: string | undefined;
-  readonly one: Omit<ProduceOne, "batch">;
+  readonly one: Omit<PartitionProduce, "batch">;
   /** As it came, before the broker places it; undefined if it cannot be read. */
   readonly header: BatchHeader | undefined;
   /** The metadata that the broker had applied. */

@@ -29,7 +29,7 @@ const COPIED_BYTES = 8 * 1024;
 type Pieces = readonly Uint8Array[];
 
 interface Part {
-  readonly one: StreamedPartition;
+  readonly partition: StreamedPartition;
   /** The rare fields (error, leader, preferred replica), encoded by the generated code. */
   readonly rest: Uint8Array;
   readonly batchesBytes: number;
@@ -41,8 +41,8 @@ export function encodeFetched(fetched: readonly StreamedPartition[], broker: Cal
   const messages: Pieces[] = [];
   let parts: Part[] = [];
   let size = 0;
-  for (const one of fetched) {
-    const part = partOf(one, broker);
+  for (const partition of fetched) {
+    const part = partOf(partition, broker);
     if (parts.length > 0 && size + part.sizeBytes > RESPONSE_BYTES) {
       messages.push(encode(parts));
       parts = [];
@@ -55,20 +55,20 @@ export function encodeFetched(fetched: readonly StreamedPartition[], broker: Cal
   return messages;
 }
 
-function partOf(one: StreamedPartition, broker: CallerApi): Part {
+function partOf(partition: StreamedPartition, broker: CallerApi): Part {
   let batchesBytes = 0;
-  for (const { bytes } of one.batches) batchesBytes += bytes.length;
-  const rest = restOf(one, broker);
+  for (const { bytes } of partition.batches) batchesBytes += bytes.length;
+  const rest = restOf(partition, broker);
   const sizeBytes =
     FIVE_TAGS_BYTES +
-    uintSize(one.handle) +
-    varlongSize(one.highWatermark) +
-    varlongSize(one.lastStableOffset) +
-    varlongSize(one.logStartOffset) +
+    uintSize(partition.handle) +
+    varlongSize(partition.highWatermark) +
+    varlongSize(partition.lastStableOffset) +
+    varlongSize(partition.logStartOffset) +
     uintSize(batchesBytes) +
     batchesBytes +
     rest.length;
-  return { one, rest, batchesBytes, sizeBytes };
+  return { partition, rest, batchesBytes, sizeBytes };
 }
 
 function restOf(
@@ -87,16 +87,17 @@ function restOf(
 
 function encode(parts: readonly Part[]): Pieces {
   let size = 0;
-  for (const { one, sizeBytes } of parts) {
+  for (const { partition, sizeBytes } of parts) {
     size += 1 + uintSize(sizeBytes) + sizeBytes;
-    for (const { bytes } of one.batches) if (bytes.length > COPIED_BYTES) size -= bytes.length;
+    for (const { bytes } of partition.batches)
+      if (bytes.length > COPIED_BYTES) size -= bytes.length;
   }
   const shared = Buffer.allocUnsafe(size);
   const pieces: Uint8Array[] = [];
   let [from, at] = [0, 0];
   for (const part of parts) {
     at = writeHead(shared, at, part);
-    for (const { bytes } of part.one.batches) {
+    for (const { bytes } of part.partition.batches) {
       if (bytes.length <= COPIED_BYTES) {
         shared.set(bytes, at);
         at += bytes.length;
@@ -114,17 +115,21 @@ function encode(parts: readonly Part[]): Pieces {
 }
 
 /** Writes what precedes a partition's batches. */
-function writeHead(bytes: Buffer, from: number, { one, batchesBytes, sizeBytes }: Part): number {
+function writeHead(
+  bytes: Buffer,
+  from: number,
+  { partition, batchesBytes, sizeBytes }: Part,
+): number {
   bytes[from] = bytesTag(PARTITIONS_FIELD);
   let at = writeUint(bytes, from + 1, sizeBytes);
   bytes[at++] = varintTag(HANDLE_FIELD);
-  at = writeUint(bytes, at, one.handle);
+  at = writeUint(bytes, at, partition.handle);
   bytes[at++] = varintTag(HIGH_WATERMARK_FIELD);
-  at = writeVarlong(bytes, at, one.highWatermark);
+  at = writeVarlong(bytes, at, partition.highWatermark);
   bytes[at++] = varintTag(LAST_STABLE_FIELD);
-  at = writeVarlong(bytes, at, one.lastStableOffset);
+  at = writeVarlong(bytes, at, partition.lastStableOffset);
   bytes[at++] = varintTag(LOG_START_FIELD);
-  at = writeVarlong(bytes, at, one.logStartOffset);
+  at = writeVarlong(bytes, at, partition.logStartOffset);
   bytes[at++] = bytesTag(BATCHES_FIELD);
   return writeUint(bytes, at, batchesBytes);
 }

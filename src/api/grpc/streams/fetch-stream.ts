@@ -63,9 +63,9 @@ class FetchStream {
   }
 
   #start(start: In.FetchStart, isolationLevel: IsolationLevel): void {
-    let one: PartitionStreamStart;
+    let checked: PartitionStreamStart;
     try {
-      one = {
+      checked = {
         handle: start.handle,
         topic: checkName("start.topic", start.topic),
         partition: start.partition,
@@ -82,7 +82,7 @@ class FetchStream {
       this.#refuse(start.handle, thrown);
       return;
     }
-    this.#session.start(one);
+    this.#session.start(checked);
   }
 
   #refuse(handle: number, thrown: unknown): void {

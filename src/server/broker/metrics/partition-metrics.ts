@@ -158,7 +158,7 @@ class Shown {
     if (!this.#takes(LED_SERIES_COUNT + FOLLOWER_SERIES_COUNT * followersCount)) return;
     const labels = { topic, partition };
     set("kafka_topic_partition_current_offset", labels, leader.highWatermark);
-    set("kafka_topic_partition_oldest_offset", labels, leader.whole.logStartOffset);
+    set("kafka_topic_partition_oldest_offset", labels, leader.unifiedLog.logStartOffset);
     set("kafka_topic_partition_leader", labels, state.leader);
     set("kafka_topic_partition_replicas", labels, replicasCount);
     set("kafka_topic_partition_in_sync_replica", labels, isrCount);

@@ -50,7 +50,7 @@ export async function answerOffsets(
       sliceMs = clock.monotonicMs();
     }
     const { highWatermark, log } = leader;
-    const { logStartOffset } = leader.whole;
+    const { logStartOffset } = leader.unifiedLog;
     answers.push({
       topicId,
       partition,
@@ -60,7 +60,7 @@ export async function answerOffsets(
       ...(skippedCounts.some((count) => count > 0) && { skippedCounts }),
       ...(log.producers.hasTransactions && { unstableCount: highWatermark - stableOffset }),
       ...(shareGroupId !== undefined && { lockedCount: leader.lockedCountOf(shareGroupId) }),
-      ...(lossEpoch !== undefined && { lossOffset: leader.whole.epochStart(lossEpoch) }),
+      ...(lossEpoch !== undefined && { lossOffset: leader.unifiedLog.epochStart(lossEpoch) }),
     });
   }
   return answers;
@@ -118,11 +118,12 @@ async function waitingAt(
   leader: LeaderReplica,
   offset: Offset,
 ): Promise<Waiting> {
-  const { highWatermark, whole } = leader;
-  const from = Math.max(offset, whole.logStartOffset);
+  const { highWatermark, unifiedLog } = leader;
+  const from = Math.max(offset, unifiedLog.logStartOffset);
   if (from >= highWatermark) return NOTHING_WAITS;
   // A scrape never calls the object store.
-  if (whole.isRemote(from)) return { timestamp: whole.remoteTimestampAt(from), skippedCount: 0 };
+  if (unifiedLog.isRemote(from))
+    return { timestamp: unifiedLog.remoteTimestampAt(from), skippedCount: 0 };
   try {
     const next = await nextRecord(leader, from);
     const timestamp = next.header === undefined ? NONE : timestampWithin(next.header, next.offset);

@@ -20,7 +20,7 @@ export function checkCopiedBatches(
   batches: readonly Batch[],
 ): void {
   let offset = leader.log.logEndOffset;
-  let epoch = Math.max(0, leader.log.epochs.latest, leader.whole.tiered?.lastEpoch ?? 0);
+  let epoch = Math.max(0, leader.log.epochs.latest, leader.unifiedLog.tiered?.lastEpoch ?? 0);
   for (const batch of batches) {
     const { header } = batch;
     const invalid = (problem: string): OttlaError =>

@@ -67,7 +67,7 @@ export async function deleteRecordsOf(
         ? deleteLocally()
         : uploader.deleteBefore(leader, before).then(deleteLocally);
     await within(ports, limitMs, work);
-    const lowWatermark = Math.min(leader.lowWatermark, leader.whole.logStartOffset);
+    const lowWatermark = Math.min(leader.lowWatermark, leader.unifiedLog.logStartOffset);
     return { topic, partition, error: undefined, lowWatermark, leader: undefined };
   } catch (thrown) {
     return {

@@ -91,7 +91,7 @@ function describeReplica(
   { partitions }: MirrorBatchesContext,
   { partition, topic }: MirrorAppend,
 ): MirrorLog {
-  const { highWatermark, log, whole } =
+  const { highWatermark, log, unifiedLog } =
     partitions.readable(topic, partition, true) ?? partitions.require(topic, partition);
   // A cleaning that was interrupted leaves no note of how far it got, but it never reads the active segment.
   const isCompacted = log.config.cleanupPolicy.includes("compact");
@@ -100,11 +100,11 @@ function describeReplica(
     : log.compaction.cleanedOffset;
   return {
     isAppended: false,
-    startOffset: whole.logStartOffset,
+    startOffset: unifiedLog.logStartOffset,
     lastStableOffset: log.lastStableOffset(highWatermark),
     endOffset: log.logEndOffset,
     lastEpoch: log.epochs.latest,
-    fixedEnd: Math.max(cleanedEnd, whole.tiered?.endOffset ?? 0),
+    fixedEnd: Math.max(cleanedEnd, unifiedLog.tiered?.endOffset ?? 0),
   };
 }
 
@@ -141,21 +141,23 @@ async function mirrorPartition(
     );
   }
   if (baseOffset !== NONE && mark?.cut?.isFrozen) throw frozenError(topic);
-  const { log, whole } = leader;
+  const { log, unifiedLog } = leader;
   const isAppended = mark !== undefined && baseOffset === log.logEndOffset;
   if (isAppended && one.batches.length > 0) append(context, leader, mark, one);
   const endOffset = mark?.state === "promoted" ? copiedEnd(leader, mark) : log.logEndOffset;
   const lastEpoch =
-    endOffset === whole.tiered?.endOffset ? whole.tiered.lastEpoch : whole.epochAt(endOffset - 1);
+    endOffset === unifiedLog.tiered?.endOffset
+      ? unifiedLog.tiered.lastEpoch
+      : unifiedLog.epochAt(endOffset - 1);
   await committed(leader, log.logEndOffset, deadlineMs);
-  if (isAppended && startOffset > whole.logStartOffset && startOffset <= endOffset) {
+  if (isAppended && startOffset > unifiedLog.logStartOffset && startOffset <= endOffset) {
     await within(ports, ITEM_MS, raiseStart(context, leader, startOffset));
   }
   const lastStableOffset = Math.min(endOffset, log.lastStableOffset(leader.highWatermark));
   const cleaned = mark?.cut && { cleaned: cleanedEndsOf(leader) };
   return {
     isAppended,
-    startOffset: whole.logStartOffset,
+    startOffset: unifiedLog.logStartOffset,
     lastStableOffset,
     endOffset,
     lastEpoch,
@@ -236,12 +238,12 @@ function append(
 
 /** The mark keeps the ends once they are reported, because retention deletes the epochs that show them. */
 function copiedEnd(
-  { log, name, whole }: LeaderReplica,
+  { log, name, unifiedLog }: LeaderReplica,
   { endOffsets, ownEpoch }: StoredMark,
 ): Offset {
   if (endOffsets !== null) return endOffsets[name.partition] ?? 0;
-  if (whole.knowsEpoch(ownEpoch - 1))
-    return whole.epochEnd(ownEpoch - 1, log.logEndOffset).endOffset;
+  if (unifiedLog.knowsEpoch(ownEpoch - 1))
+    return unifiedLog.epochEnd(ownEpoch - 1, log.logEndOffset).endOffset;
   throw new OttlaError(
     "OFFSET_NOT_AVAILABLE",
     `the epochs of ${name.topic}-${name.partition} are being read from the object store`,

@@ -56,7 +56,7 @@ interface PartRead extends ReadLimits {
 }
 
 class Part {
-  readonly one: PartitionFetch;
+  readonly request: PartitionFetch;
   /** Undefined if this broker cannot serve the partition. */
   readonly reader: PartitionReader | undefined;
   /** Where the next read begins. */
@@ -66,21 +66,21 @@ class Part {
   /** The partition's limit or the end of a segment stopped a read below the high watermark. */
   hasBacklog = false;
   /** The fetch offset is remote, and the check for divergence waits for the first download. */
-  isUnchecked = false;
+  needsDivergenceCheck = false;
   batches: readonly Batch[] = NO_BATCHES;
   ranges: readonly FileRange[] | undefined;
   aborted: AbortedList | undefined;
   /** An error, a divergence or a redirect. It stops reads of this partition and ends the wait. */
   ended: PartitionFetchResult | undefined;
 
-  constructor(one: PartitionFetch, reader: PartitionReader | undefined) {
-    this.one = one;
+  constructor(request: PartitionFetch, reader: PartitionReader | undefined) {
+    this.request = request;
     this.reader = reader;
-    this.offset = one.offset;
+    this.offset = request.offset;
   }
 
   get isFull(): boolean {
-    return this.hasBacklog || this.bytesCount >= Math.max(1, this.one.maxBytes);
+    return this.hasBacklog || this.bytesCount >= Math.max(1, this.request.maxBytes);
   }
 
   /** Whether the unread records would fill `limitBytes`, judging by the log's average record. */
@@ -98,9 +98,9 @@ class Part {
    */
   get availableBytes(): number {
     if (!this.hasBacklog) return this.bytesCount;
-    const { log, whole } = (this.reader as PartitionReader).replica;
-    if (log.segmentsCount > 1 || whole.hasRemoteRecords) return Number.POSITIVE_INFINITY;
-    return Math.max(this.bytesCount, this.one.maxBytes);
+    const { log, unifiedLog } = (this.reader as PartitionReader).replica;
+    if (log.segmentsCount > 1 || unifiedLog.hasRemoteRecords) return Number.POSITIVE_INFINITY;
+    return Math.max(this.bytesCount, this.request.maxBytes);
   }
 }
 
@@ -126,7 +126,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   #listening = false;
   #reading = false;
   /** A wake-up came during a read, so another round follows. */
-  #missed = false;
+  #wasWokenWhileReading = false;
   /** The first partition with data. Its first batch is exempt from the limits. */
   #first: Part | undefined;
   /** A batch did not fit into the response. */
@@ -135,7 +135,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   #leftUnread = false;
   #settled = false;
 
-  constructor(ports: Ports, ones: readonly PartitionFetch[], options: DelayedFetchOptions) {
+  constructor(ports: Ports, requests: readonly PartitionFetch[], options: DelayedFetchOptions) {
     this.#ports = ports;
     this.#options = options;
     const waitMs = Math.min(Math.max(0, options.maxWaitMs), WAIT_MOST_MS);
@@ -145,9 +145,9 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     this.done = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    this.#unopened = ones;
+    this.#unopened = requests;
     const anyReplica = options.clientRack !== undefined;
-    const opening = options.partitions.openings.beforeFetch(ones, waitMs, anyReplica);
+    const opening = options.partitions.openings.beforeFetch(requests, waitMs, anyReplica);
     if (opening === undefined) this.#begin();
     else opening.then(() => this.#begin()).catch((error) => ports.fatal("a fetch failed", error));
   }
@@ -185,33 +185,33 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
 
   /** Finds the replicas, once. Returns the checks whose verdicts take time. */
   #open(): Promise<void>[] {
-    const ones = this.#unopened;
-    if (ones === undefined) return [];
+    const requests = this.#unopened;
+    if (requests === undefined) return [];
     this.#unopened = undefined;
     const { traffic, clientRack, isMirror, isolationLevel } = this.#options;
-    this.#parts = ones.map((one) => {
-      const { topic, partition } = one;
+    this.#parts = requests.map((request) => {
+      const { topic, partition } = request;
       const target = { topic, partition, clientRack, isMirror, isolationLevel };
       const reader = PartitionReader.open(this.#options, target);
       if (reader !== undefined) traffic.of(topic).fetches++;
-      return new Part(one, reader);
+      return new Part(request, reader);
     });
     return this.#parts.map((part) => this.#check(part)).filter((check) => check !== undefined);
   }
 
   /** Runs the checks that precede the first read. Returns a promise if the verdict takes time. */
   #check(part: Part): Promise<void> | undefined {
-    const { one, reader, offset } = part;
+    const { request, reader, offset } = part;
     if (reader === undefined) {
-      return this.#end(part, this.#options.partitions.refusal(one.topic, one.partition));
+      return this.#end(part, this.#options.partitions.refusal(request.topic, request.partition));
     }
-    const stale = reader.checkMetadata(one.currentLeaderEpoch);
+    const stale = reader.checkMetadata(request.currentLeaderEpoch);
     if (stale !== undefined) return this.#end(part, stale);
     const preferredReadReplica = reader.redirect(offset);
     if (preferredReadReplica !== NONE) return this.#end(part, { preferredReadReplica });
-    part.isUnchecked = reader.replica.whole.isRemote(offset);
-    if (part.isUnchecked) return undefined;
-    const lastFetchedEpoch = Math.max(NONE, one.lastFetchedEpoch);
+    part.needsDivergenceCheck = reader.replica.unifiedLog.isRemote(offset);
+    if (part.needsDivergenceCheck) return undefined;
+    const lastFetchedEpoch = Math.max(NONE, request.lastFetchedEpoch);
     const divergence = reader.checkDivergence(offset, lastFetchedEpoch, { exactEpoch: true });
     const outside = reader.checkRange(offset);
     if (outside instanceof Promise) {
@@ -246,7 +246,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   #gather(): void {
     if (this.#settled) return;
     if (this.#reading) {
-      this.#missed = true;
+      this.#wasWokenWhileReading = true;
       return;
     }
     const reads: Promise<void>[] = [];
@@ -264,7 +264,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
         break;
       }
       const before = part.bytesCount;
-      const limit = Math.max(1, Math.min(part.one.maxBytes - before, freeBytes));
+      const limit = Math.max(1, Math.min(part.request.maxBytes - before, freeBytes));
       if (backlogBytes >= BACKLOG_BYTES && part.isBehindBy(limit)) {
         this.#leftUnread = true;
         continue;
@@ -291,21 +291,24 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       .then(() => {
         this.#reading = false;
         this.#decide(bytesBefore);
-        if (this.#missed) this.#wake.schedule();
-        this.#missed = false;
+        if (this.#wasWokenWhileReading) this.#wake.schedule();
+        this.#wasWokenWhileReading = false;
       })
       .catch((error: unknown) => this.#ports.fatal("a fetch failed", error));
   }
 
   /** Returns a promise if the read goes to disk. It never rejects. */
   #read(part: Part, maxBytes: number, isFirst: boolean): Promise<void> | undefined {
-    const { reader, one } = part;
+    const { reader, request } = part;
     if (part.ended !== undefined || reader === undefined) return undefined;
     if (reader.replica.closed) {
-      const { error, leader: hint } = this.#options.partitions.refusal(one.topic, one.partition);
+      const { error, leader: hint } = this.#options.partitions.refusal(
+        request.topic,
+        request.partition,
+      );
       // If this broker still serves the partition, the client retries with the new epoch.
       const again = reader.reopen() !== undefined;
-      const message = `${one.topic}-${one.partition} has a new leader epoch`;
+      const message = `${request.topic}-${request.partition} has a new leader epoch`;
       this.#end(part, {
         error: again ? { code: "NOT_LEADER_OR_FOLLOWER", message } : error,
         leader: hint,
@@ -352,16 +355,17 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
 
   /** Undefined if the part has ended, or waits for a download. That delays no other partition. */
   #logAt(part: Part, reader: PartitionReader): LogPart | undefined {
-    const { whole } = reader.replica;
-    const log = whole.at(part.offset);
+    const { unifiedLog } = reader.replica;
+    const log = unifiedLog.at(part.offset);
     if (log === undefined) {
-      this.#waitsForStoreUntilMs = this.#startedMs + Math.min(whole.fetchMaxWaitMs, WAIT_MOST_MS);
+      this.#waitsForStoreUntilMs =
+        this.#startedMs + Math.min(unifiedLog.fetchMaxWaitMs, WAIT_MOST_MS);
       return undefined;
     }
-    if (!part.isUnchecked) return log;
-    part.isUnchecked = false;
-    if (!whole.isRemote(part.offset)) return log;
-    const epoch = Math.max(NONE, part.one.lastFetchedEpoch);
+    if (!part.needsDivergenceCheck) return log;
+    part.needsDivergenceCheck = false;
+    if (!unifiedLog.isRemote(part.offset)) return log;
+    const epoch = Math.max(NONE, part.request.lastFetchedEpoch);
     const divergence = reader.checkDivergence(part.offset, epoch, { exactEpoch: true });
     return divergence === undefined ? log : this.#end(part, divergence);
   }
@@ -371,7 +375,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       this.#wake.schedule();
       return;
     }
-    const { topic, partition } = part.one;
+    const { topic, partition } = part.request;
     const leader = this.#options.partitions.hint(topic, partition);
     this.#end(part, { error: partitionError(topic, partition, thrown), leader });
   }
@@ -398,7 +402,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     part.offset = lastOffset(last.header) + 1;
     const bytesCount = recordBytesOf(batches);
     if (bytesCount > 0 && part.offset < limits.upTo) {
-      if (limits.maxBytes >= part.one.maxBytes - part.bytesCount) part.hasBacklog = true;
+      if (limits.maxBytes >= part.request.maxBytes - part.bytesCount) part.hasBacklog = true;
       else this.#leftUnread = true;
     }
     this.#batchesCount += batches.length;
@@ -432,8 +436,8 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     >,
   ): undefined {
     const { error, preferredReadReplica = NONE } = what;
-    const { reader, one } = part;
-    if (error !== undefined) countFailedFetch(this.#options.traffic, one.topic, error);
+    const { reader, request } = part;
+    if (error !== undefined) countFailedFetch(this.#options.traffic, request.topic, error);
     const offsets =
       error === undefined && reader !== undefined ? reader.watermarks : UNKNOWN_OFFSETS;
     part.ended = {
@@ -457,7 +461,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       ? Math.max(this.#waitsUntilMs, this.#waitsForStoreUntilMs)
       : this.#waitsUntilMs;
     const leftMs = untilMs - this.#ports.clock.monotonicMs();
-    if (isEnough || leftMs <= 0 || this.#mayGrowNoMore()) {
+    if (isEnough || leftMs <= 0 || this.#cannotGrow()) {
       this.#settle();
       return;
     }
@@ -479,7 +483,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     for (const { reader } of this.#parts) reader?.replica.addReader(this);
   }
 
-  #mayGrowNoMore(): boolean {
+  #cannotGrow(): boolean {
     if (this.#full) return true;
     // A fetch without partitions cannot grow either.
     let growing = false;
@@ -507,7 +511,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
           highWatermark,
           lastStableOffset,
           // A deposed leader's high watermark is frozen, while its log start may still rise.
-          logStartOffset: Math.min(reader.replica.whole.logStartOffset, highWatermark),
+          logStartOffset: Math.min(reader.replica.unifiedLog.logStartOffset, highWatermark),
           batches: part.batches,
           appendTimes: reader.replica.log.appendTimes,
           leader: undefined,

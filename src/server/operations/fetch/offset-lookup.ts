@@ -31,8 +31,8 @@ const TIME_LOOKUPS_COUNT = 16;
 const TIME_LOOKUPS = new WeakMap<Partitions, Semaphore>();
 const REMOTE_TIME_LOOKUPS = new WeakMap<Partitions, Semaphore>();
 
-function timeLookupsOf(partitions: Partitions, { whole }: LeaderReplica): Semaphore {
-  const all = whole.hasRemoteRecords ? REMOTE_TIME_LOOKUPS : TIME_LOOKUPS;
+function timeLookupsOf(partitions: Partitions, { unifiedLog }: LeaderReplica): Semaphore {
+  const all = unifiedLog.hasRemoteRecords ? REMOTE_TIME_LOOKUPS : TIME_LOOKUPS;
   const lookups = all.get(partitions) ?? new Semaphore(TIME_LOOKUPS_COUNT);
   all.set(partitions, lookups);
   return lookups;
@@ -67,12 +67,12 @@ export async function listOffset(
 
 export function leaderEpochEnd(partitions: Partitions, item: LeaderEpochOne): LeaderEpochResult {
   try {
-    const { log, whole } = leaderOf(partitions, item);
-    if (item.leaderEpoch !== NONE && !whole.knowsEpoch(item.leaderEpoch)) {
+    const { log, unifiedLog } = leaderOf(partitions, item);
+    if (item.leaderEpoch !== NONE && !unifiedLog.knowsEpoch(item.leaderEpoch)) {
       const message = `the end of leader epoch ${item.leaderEpoch} is being read from the object store`;
       throw new OttlaError("REMOTE_STORAGE_UNAVAILABLE", message);
     }
-    const { epoch, endOffset } = whole.epochEnd(item.leaderEpoch, log.logEndOffset);
+    const { epoch, endOffset } = unifiedLog.epochEnd(item.leaderEpoch, log.logEndOffset);
     if (epoch < 0) return { error: undefined, leaderEpoch: NONE, endOffset: NONE };
     return { error: undefined, leaderEpoch: epoch, endOffset };
   } catch (thrown) {
@@ -91,29 +91,32 @@ function leaderOf(partitions: Partitions, item: ListOffsetOne | LeaderEpochOne):
 }
 
 async function lookUp(leader: LeaderReplica, item: ListOffsetOne): Promise<TimestampedOffset> {
-  const { log, whole, highWatermark } = leader;
+  const { log, unifiedLog, highWatermark } = leader;
   const { timestamp, fromOffset } = item;
   const isCommitted = item.isolationLevel === "read_committed";
   const endOffset = isCommitted ? log.lastStableOffset(highWatermark) : highWatermark;
   switch (timestamp) {
     case EARLIEST: {
-      let offset = whole.logStartOffset;
+      let offset = unifiedLog.logStartOffset;
       if (fromOffset !== undefined) {
         offset = Math.max(offset, Math.min(fromOffset, highWatermark));
         // Lag is not worth a call to the object store.
-        if (!whole.isRemote(offset)) offset = (await nextRecord(leader, offset)).offset;
+        if (!unifiedLog.isRemote(offset)) offset = (await nextRecord(leader, offset)).offset;
       }
-      return at(offset, whole.epochAt(offset));
+      return at(offset, unifiedLog.epochAt(offset));
     }
     case EARLIEST_LOCAL:
       return at(log.logStartOffset, log.epochs.epochAt(log.logStartOffset));
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD: {
-      const { tiered } = whole;
+      const { tiered } = unifiedLog;
       if (tiered === undefined || tiered.endOffset <= tiered.startOffset) return NOT_FOUND;
       if (timestamp === LATEST_TIERED) return at(tiered.endOffset - 1, tiered.lastEpoch);
       const offset = Math.max(tiered.endOffset, log.logStartOffset);
-      return at(offset, offset < log.logEndOffset ? whole.epochAt(offset) : leader.leaderEpoch);
+      return at(
+        offset,
+        offset < log.logEndOffset ? unifiedLog.epochAt(offset) : leader.leaderEpoch,
+      );
     }
     case LATEST:
       checkSettled(leader);
@@ -133,8 +136,8 @@ async function lookUp(leader: LeaderReplica, item: ListOffsetOne): Promise<Times
       }
       const found =
         timestamp === MAX_TIMESTAMP
-          ? await whole.offsetOfMaxTimestamp(endOffset)
-          : await whole.offsetForTimestamp(timestamp, endOffset);
+          ? await unifiedLog.offsetOfMaxTimestamp(endOffset)
+          : await unifiedLog.offsetForTimestamp(timestamp, endOffset);
       // The largest timestamp and "not found" depend on the whole log. A match stays the first one
       // regardless.
       if (found === undefined || timestamp === MAX_TIMESTAMP) checkSettled(leader);

@@ -19,8 +19,8 @@ import type { ReadableReplica } from "../../replication/readable-replica.ts";
 import type { LogPart } from "../../replication/remote-part.ts";
 import {
   epochRefusal,
-  follows,
-  leaderKnows,
+  isFollower,
+  offsetNotAvailable,
   outOfRange,
   type Partitions,
   type Refusal,
@@ -106,8 +106,8 @@ export class PartitionReader {
   }
 
   get watermarks(): Watermarks {
-    const { highWatermark, whole } = this.replica;
-    const { logStartOffset } = whole;
+    const { highWatermark, unifiedLog } = this.replica;
+    const { logStartOffset } = unifiedLog;
     return { highWatermark, lastStableOffset: this.lastStableOffset, logStartOffset };
   }
 
@@ -144,10 +144,10 @@ export class PartitionReader {
    */
   checkRange(offset: Offset): ItemError | Promise<ItemError> | undefined {
     const { replica } = this;
-    const { logStartOffset } = replica.whole;
+    const { logStartOffset } = replica.unifiedLog;
     const { logEndOffset } = replica.log;
     if (offset >= logStartOffset && offset <= logEndOffset) return undefined;
-    if (follows(replica)) return leaderKnows(replica, offset);
+    if (isFollower(replica)) return offsetNotAvailable(replica, offset);
     if (offset < logStartOffset) return outOfRange(replica, offset);
     return this.#context.partitions.beyondEnd(replica, offset);
   }
@@ -164,22 +164,24 @@ export class PartitionReader {
   ): Divergence | undefined {
     if (lastFetchedEpoch === NONE) return undefined;
     const { replica } = this;
-    const end = replica.whole.epochEnd(lastFetchedEpoch, offset);
+    const end = replica.unifiedLog.epochEnd(lastFetchedEpoch, offset);
     const diverges = end.endOffset < offset || (exactEpoch && end.epoch < lastFetchedEpoch);
     if (!diverges) return undefined;
-    return follows(replica) ? { error: leaderKnows(replica, offset) } : { diverging: end };
+    return isFollower(replica)
+      ? { error: offsetNotAvailable(replica, offset) }
+      : { diverging: end };
   }
 
   countBytesOut(bytesCount: number): void {
     const counted = this.#context.traffic.of(this.#target.topic);
     counted.bytesOut += bytesCount;
-    if (follows(this.replica)) counted.bytesOutOfFollowers += bytesCount;
+    if (isFollower(this.replica)) counted.bytesOutOfFollowers += bytesCount;
   }
 }
 
 /** Whether a local read failed because its records were deleted locally meanwhile. The store has them. */
 export function wasTieredAway(replica: ReadableReplica, offset: Offset, thrown: unknown): boolean {
-  return toOttlaError(thrown).code === "OFFSET_OUT_OF_RANGE" && replica.whole.isRemote(offset);
+  return toOttlaError(thrown).code === "OFFSET_OUT_OF_RANGE" && replica.unifiedLog.isRemote(offset);
 }
 
 /** Unknown topics share one counter, so that clients cannot create metric series. */

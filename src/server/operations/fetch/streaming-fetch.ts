@@ -67,9 +67,9 @@ class Cursor implements LeaderListener {
   /** The first response is sent even without data, to report the high watermark. */
   answered = false;
   /** The offset was past the end of the log and an error is pending. Later appends must not be read. */
-  isBeyond = false;
+  isPastLogEnd = false;
   /** The offset is remote, and the check for divergence waits for the first download. */
-  isUnchecked = false;
+  needsDivergenceCheck = false;
 
   constructor(stream: StreamingFetch, { start, limitBytes }: Opening, reader: PartitionReader) {
     this.stream = stream;
@@ -81,7 +81,7 @@ class Cursor implements LeaderListener {
   }
 
   onWatermark(): void {
-    this.stream.onNews(this);
+    this.stream.markReady(this);
   }
 
   onLeaderGone(): void {
@@ -98,7 +98,7 @@ export class StreamingFetch implements FetchStreamControl {
   /** Cursors that may have data, in the order in which they are served. */
   readonly #ready = new Set<Cursor>();
   /** Cursors whose replica was closed by a leader change. */
-  readonly #orphans = new Set<Cursor>();
+  readonly #leaderless = new Set<Cursor>();
   readonly #wake: OncePerTurn;
   /** The cursors of all streams of this broker. */
   readonly #all: { count: number };
@@ -162,7 +162,7 @@ export class StreamingFetch implements FetchStreamControl {
     this.#cursors.set(handle, cursor);
     this.#all.count++;
     reader.replica.addReader(cursor);
-    if (!this.#hasDiverged(cursor)) this.onNews(cursor);
+    if (!this.#hasDiverged(cursor)) this.markReady(cursor);
   }
 
   stop(handle: number): void {
@@ -172,7 +172,7 @@ export class StreamingFetch implements FetchStreamControl {
     this.#cursors.delete(handle);
     this.#all.count--;
     this.#ready.delete(cursor);
-    this.#orphans.delete(cursor);
+    this.#leaderless.delete(cursor);
     cursor.reader.replica.removeReader(cursor);
   }
 
@@ -185,7 +185,7 @@ export class StreamingFetch implements FetchStreamControl {
     const cursor = this.#cursors.get(handle);
     const limited = cursor ?? this.#opening.get(handle);
     if (limited !== undefined) limited.limitBytes = totalBytes;
-    if (cursor !== undefined) this.onNews(cursor);
+    if (cursor !== undefined) this.markReady(cursor);
   }
 
   revoke(refusalOf: (topic: string) => ItemError | undefined): void {
@@ -208,14 +208,14 @@ export class StreamingFetch implements FetchStreamControl {
     this.#options.onClosed(this);
   }
 
-  onNews(cursor: Cursor): void {
+  markReady(cursor: Cursor): void {
     if (this.#closed || this.#cursors.get(cursor.start.handle) !== cursor) return;
     this.#ready.add(cursor);
     this.#wake.schedule();
   }
 
   onLeaderGone(cursor: Cursor): void {
-    this.#orphans.add(cursor);
+    this.#leaderless.add(cursor);
     this.#wake.schedule();
   }
 
@@ -238,7 +238,7 @@ export class StreamingFetch implements FetchStreamControl {
 
   #hasWork(): boolean {
     const mayRead = this.#ready.size > 0 && this.#creditBytes > 0;
-    return !this.#closed && (mayRead || this.#refusals.length + this.#orphans.size > 0);
+    return !this.#closed && (mayRead || this.#refusals.length + this.#leaderless.size > 0);
   }
 
   async #run(): Promise<void> {
@@ -246,12 +246,12 @@ export class StreamingFetch implements FetchStreamControl {
     for (;;) {
       const all = await gathered;
       if (this.#closed) return;
-      const fetched = all.filter((one) => this.#stillWanted(one));
+      const fetched = all.filter((partition) => this.#stillWanted(partition));
       if (fetched.length === 0) return;
       this.#wasLarge = this.#heldBytes > URGENT.bytes;
       // The next reads run while this response is sent, unless a stalled client would keep scarce memory.
-      const isShort = (this.#options.memory?.freeBytes() ?? Infinity) < RESPONSE_BYTES;
-      const next = isShort ? undefined : this.#gather();
+      const isMemoryShort = (this.#options.memory?.freeBytes() ?? Infinity) < RESPONSE_BYTES;
+      const next = isMemoryShort ? undefined : this.#gather();
       this.#handOver(fetched);
       await this.#options.sink(fetched);
       gathered = next ?? this.#gatherInTurn();
@@ -270,10 +270,10 @@ export class StreamingFetch implements FetchStreamControl {
    * Drops data for a handle that was stopped during the read. The credit is restored here, because the
    * client never sees those bytes.
    */
-  #stillWanted(one: StreamedPartition): boolean {
-    const ended = one.error !== undefined || one.preferredReadReplica !== undefined;
-    if (ended || this.#cursors.has(one.handle)) return true;
-    const bytesCount = bytesOf(one.batches);
+  #stillWanted(partition: StreamedPartition): boolean {
+    const ended = partition.error !== undefined || partition.preferredReadReplica !== undefined;
+    if (ended || this.#cursors.has(partition.handle)) return true;
+    const bytesCount = bytesOf(partition.batches);
     this.#creditBytes += bytesCount;
     this.#hold(-bytesCount);
     return false;
@@ -297,7 +297,7 @@ export class StreamingFetch implements FetchStreamControl {
    * but at least one batch. Never rejects.
    */
   async #gather(): Promise<readonly StreamedPartition[]> {
-    for (const cursor of [...this.#orphans]) this.#rehome(cursor);
+    for (const cursor of [...this.#leaderless]) this.#reopen(cursor);
     const reads: (StreamedPartition | Promise<StreamedPartition | undefined>)[] = this.#refusals;
     this.#refusals = [];
     const mostBytes = Math.min(RESPONSE_BYTES, this.#options.memory?.freeBytes() ?? RESPONSE_BYTES);
@@ -318,7 +318,7 @@ export class StreamingFetch implements FetchStreamControl {
     const results = await Promise.all(reads);
     const refusals = this.#refusals;
     this.#refusals = [];
-    return [...results.filter((one) => one !== undefined), ...refusals];
+    return [...results.filter((partition) => partition !== undefined), ...refusals];
   }
 
   #read(
@@ -326,7 +326,7 @@ export class StreamingFetch implements FetchStreamControl {
     maxBytes: number,
   ): StreamedPartition | Promise<StreamedPartition | undefined> | undefined {
     const { reader, offset, start } = cursor;
-    if (reader.replica.closed || cursor.isBeyond) return undefined;
+    if (reader.replica.closed || cursor.isPastLogEnd) return undefined;
     const { watermarks, endOffset } = reader;
     const preferredReadReplica = reader.redirect(offset);
     if (preferredReadReplica !== NONE) {
@@ -335,17 +335,17 @@ export class StreamingFetch implements FetchStreamControl {
     }
     const outside = reader.checkRange(offset);
     if (outside !== undefined) {
-      if (outside instanceof Promise) this.#endBeyond(cursor, outside);
+      if (outside instanceof Promise) this.#endPastLogEnd(cursor, outside);
       else this.#end(cursor, outside);
       return undefined;
     }
     try {
       // A download delays no other partition: its end wakes the cursor.
-      const log = offset < endOffset ? reader.replica.whole.at(offset) : undefined;
+      const log = offset < endOffset ? reader.replica.unifiedLog.at(offset) : undefined;
       if (log === undefined) {
         return cursor.answered ? undefined : this.#answer(cursor, watermarks, NO_BATCHES);
       }
-      if (cursor.isUnchecked && this.#hasDiverged(cursor, true)) return undefined;
+      if (cursor.needsDivergenceCheck && this.#hasDiverged(cursor, true)) return undefined;
       const aborted = reader.abortedIn(log);
       const limits = { maxBytes: Math.max(1, maxBytes), upTo: endOffset, takesRuns: !aborted };
       let release: Release | undefined;
@@ -376,8 +376,8 @@ export class StreamingFetch implements FetchStreamControl {
   }
 
   /** Ends the cursor when the verdict arrives, without delaying the other partitions. */
-  #endBeyond(cursor: Cursor, verdict: Promise<ItemError>): void {
-    cursor.isBeyond = true;
+  #endPastLogEnd(cursor: Cursor, verdict: Promise<ItemError>): void {
+    cursor.isPastLogEnd = true;
     verdict
       .then((error) => {
         if (this.#cursors.get(cursor.start.handle) === cursor) this.#end(cursor, error);
@@ -387,7 +387,7 @@ export class StreamingFetch implements FetchStreamControl {
 
   #onReadFailed(cursor: Cursor, thrown: unknown): undefined {
     const { handle, topic, partition } = cursor.start;
-    if (wasTieredAway(cursor.reader.replica, cursor.offset, thrown)) this.onNews(cursor);
+    if (wasTieredAway(cursor.reader.replica, cursor.offset, thrown)) this.markReady(cursor);
     else if (this.#cursors.get(handle) === cursor) {
       this.#end(cursor, partitionError(topic, partition, thrown));
     }
@@ -398,8 +398,8 @@ export class StreamingFetch implements FetchStreamControl {
    * After a leader change the cursor continues at its offset if this broker still serves the partition.
    * Otherwise the handle ends with an error.
    */
-  #rehome(cursor: Cursor): void {
-    this.#orphans.delete(cursor);
+  #reopen(cursor: Cursor): void {
+    this.#leaderless.delete(cursor);
     const { topic, partition, handle } = cursor.start;
     const reader = cursor.reader.reopen();
     if (reader === undefined) {
@@ -425,15 +425,15 @@ export class StreamingFetch implements FetchStreamControl {
    */
   #hasDiverged(cursor: Cursor, isDownloaded = false): boolean {
     const { lastEpoch, offset } = cursor;
-    const { leaderEpoch, whole } = cursor.reader.replica;
-    const overtaken =
+    const { leaderEpoch, unifiedLog } = cursor.reader.replica;
+    const staleReplica =
       lastEpoch > leaderEpoch ? epochRefusal(lastEpoch, cursor.reader.replica) : undefined;
-    if (overtaken !== undefined) {
-      this.#end(cursor, overtaken);
+    if (staleReplica !== undefined) {
+      this.#end(cursor, staleReplica);
       return true;
     }
-    cursor.isUnchecked = !isDownloaded && whole.isRemote(offset);
-    if (cursor.isUnchecked || offset < whole.logStartOffset) return false;
+    cursor.needsDivergenceCheck = !isDownloaded && unifiedLog.isRemote(offset);
+    if (cursor.needsDivergenceCheck || offset < unifiedLog.logStartOffset) return false;
     const divergence = cursor.reader.checkDivergence(offset, lastEpoch, { exactEpoch: false });
     if (divergence === undefined) return false;
     if ("error" in divergence) {
@@ -442,7 +442,7 @@ export class StreamingFetch implements FetchStreamControl {
     }
     const { endOffset } = divergence.diverging;
     const message = `offset ${offset} was read in leader epoch ${lastEpoch}, which ends at ${endOffset} here: the log was truncated`;
-    const divergedAt = Math.max(endOffset, whole.logStartOffset);
+    const divergedAt = Math.max(endOffset, unifiedLog.logStartOffset);
     this.#end(cursor, { code: "OFFSET_OUT_OF_RANGE", message }, divergedAt);
     return true;
   }
@@ -454,7 +454,9 @@ export class StreamingFetch implements FetchStreamControl {
     release?: Release,
   ): StreamedPartition {
     const lacksEpoch = !cursor.answered && cursor.lastEpoch === NONE;
-    const epochBefore = lacksEpoch ? cursor.reader.replica.whole.epochAt(cursor.offset - 1) : NONE;
+    const epochBefore = lacksEpoch
+      ? cursor.reader.replica.unifiedLog.epochAt(cursor.offset - 1)
+      : NONE;
     cursor.answered = true;
     const bytesCount = bytesOf(batches);
     const last = batches.at(-1);

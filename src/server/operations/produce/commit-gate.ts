@@ -12,14 +12,14 @@ import type { Ports } from "../../../ports/ports.ts";
 import { OncePerTurn } from "../../concurrency/once-per-turn.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CommitQueue, type Queued } from "./commit-queue.ts";
-import type { ProduceOne } from "./produce-api.ts";
+import type { PartitionProduce } from "./produce-api.ts";
 
 const stepBytes = OVERLOAD.steps.appendBytes;
 const { reviewMs } = OVERLOAD.waiting;
 
 interface Waiter extends Queued {
   readonly leader: LeaderReplica;
-  readonly one: ProduceOne;
+  readonly request: PartitionProduce;
   readonly deadlineMs: number;
   readonly proceed: (isLate: boolean) => void;
 }
@@ -64,8 +64,8 @@ export class CommitGate {
     return [...this.#holding].some(({ window }) => window.isFull) ? "commits" : "cpu";
   }
 
-  admits(leader: LeaderReplica, one: ProduceOne): boolean {
-    return this.#obstacle(leader, one) === undefined;
+  admits(leader: LeaderReplica, request: PartitionProduce): boolean {
+    return this.#obstacle(leader, request) === undefined;
   }
 
   /**
@@ -74,22 +74,29 @@ export class CommitGate {
    */
   enter(
     leader: LeaderReplica,
-    one: ProduceOne,
+    request: PartitionProduce,
     deadlineMs: number,
     proceed: Waiter["proceed"],
   ): void {
-    const queue = this.#obstacle(leader, one);
+    const queue = this.#obstacle(leader, request);
     if (queue === undefined) proceed(false);
     else if (this.#ports.clock.monotonicMs() >= deadlineMs) proceed(true);
     else {
-      queue.add({ leader, one, deadlineMs, proceed, sender: one.sender, bytes: one.batch.length });
+      queue.add({
+        leader,
+        request,
+        deadlineMs,
+        proceed,
+        sender: request.sender,
+        bytes: request.batch.length,
+      });
       this.#holding.add(queue);
       this.#review ??= this.#ports.timers.after(reviewMs, () => this.#reviewWaiters());
     }
   }
 
   /** Counts the log's last batch until it is committed, whatever its producer waits for. */
-  onAppended(leader: LeaderReplica, { batch, sender }: ProduceOne): void {
+  onAppended(leader: LeaderReplica, { batch, sender }: PartitionProduce): void {
     const { queue, uncommitted } = this.#partitionOf(leader);
     const endOffset = leader.log.logEndOffset;
     if (queue === undefined || endOffset <= leader.highWatermark) return;
@@ -107,12 +114,13 @@ export class CommitGate {
   }
 
   /** The queue in which the batch must wait, if any. */
-  #obstacle(leader: LeaderReplica, one: ProduceOne): Queue | undefined {
-    if (one.sender === undefined || leader.closed) return undefined;
+  #obstacle(leader: LeaderReplica, request: PartitionProduce): Queue | undefined {
+    if (request.sender === undefined || leader.closed) return undefined;
     const { queue } = this.#partitionOf(leader);
-    if (queue === undefined || queue.isWithinShare(one.sender, one.batch.length)) return undefined;
+    if (queue === undefined || queue.isWithinShare(request.sender, request.batch.length))
+      return undefined;
     if (queue.isEmpty && !queue.window.isFull && this.#turnBytes < stepBytes) return undefined;
-    return passesStall(queue, one, this.#ports.clock.monotonicMs()) ? undefined : queue;
+    return passesStall(queue, request, this.#ports.clock.monotonicMs()) ? undefined : queue;
   }
 
   /** Also moves the partition to the queue of its current ISR. */
@@ -193,7 +201,7 @@ export class CommitGate {
       const isDue = (waiter: Waiter): boolean =>
         nowMs >= waiter.deadlineMs ||
         this.#hasLeft(queue, waiter) ||
-        passesStall(queue, waiter.one, nowMs);
+        passesStall(queue, waiter.request, nowMs);
       for (const waiter of queue.takeAll(isDue)) this.#enterAgain(waiter);
     }
     this.#startWaiters();
@@ -205,12 +213,12 @@ export class CommitGate {
     return this.#partitions.get(leader)?.queue !== queue;
   }
 
-  #enterAgain({ deadlineMs, leader, one, proceed }: Waiter): void {
-    this.enter(leader, one, deadlineMs, proceed);
+  #enterAgain({ deadlineMs, leader, request, proceed }: Waiter): void {
+    this.enter(leader, request, deadlineMs, proceed);
   }
 }
 
 /** Slowing down does not help a follower that has stopped, and only acks=all depends on it. */
-function passesStall({ window }: Queue, { acks }: ProduceOne, nowMs: number): boolean {
+function passesStall({ window }: Queue, { acks }: PartitionProduce, nowMs: number): boolean {
   return acks !== -1 && window.isStalled(nowMs);
 }

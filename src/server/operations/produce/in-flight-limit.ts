@@ -8,7 +8,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { OVERLOAD } from "../../../core/model/overload.ts";
 import { Pool, type Pools } from "../../../core/model/pool.ts";
-import type { ProduceOne } from "./produce-api.ts";
+import type { PartitionProduce } from "./produce-api.ts";
 import type { WaitingBatches } from "./waiting-batches.ts";
 
 /** In their order. A batch skips the waits that it does not need, and most need only the last. */
@@ -55,13 +55,13 @@ export class InFlightLimit {
   }
 
   /** Only a `Reservation` calls this. */
-  count(acks: ProduceOne["acks"], addedBytes: number): void {
+  count(acks: PartitionProduce["acks"], addedBytes: number): void {
     this.#all.add(addedBytes);
     if (acks === 0) this.#acksZero.add(addedBytes);
   }
 
-  fits(one: ProduceOne, bytes = one.batch.length): boolean {
-    if (one.acks === 0 && this.#acksZero.fits(bytes)) return true;
+  fits(request: PartitionProduce, bytes = request.batch.length): boolean {
+    if (request.acks === 0 && this.#acksZero.fits(bytes)) return true;
     return this.#all.fits(bytes) || this.#all.fits(bytes - this.#waiting.limitedBytes());
   }
 
@@ -69,9 +69,9 @@ export class InFlightLimit {
    * A closed connection's batches leave their listener's limit, and must then fit this one. Only a
    * client that waited for an acknowledgement knows that its batch may not have been written.
    */
-  isExcess(one: ProduceOne, reservedBytes: number): boolean {
-    if (one.sender?.closed !== true || one.acks === 0) return false;
-    return !this.fits(one, one.batch.length - reservedBytes);
+  isExcess(request: PartitionProduce, reservedBytes: number): boolean {
+    if (request.sender?.closed !== true || request.acks === 0) return false;
+    return !this.fits(request, request.batch.length - reservedBytes);
   }
 
   refusal(): OttlaError {

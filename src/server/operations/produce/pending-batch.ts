@@ -3,7 +3,7 @@ import type { ErrorCode } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import type { AckWaiter } from "../../replication/ack-queue.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
-import type { ProduceOne, ProduceResult } from "./produce-api.ts";
+import type { PartitionProduce, ProduceResult } from "./produce-api.ts";
 import type { Reservation } from "./reservation.ts";
 
 export class PendingBatch implements AckWaiter {
@@ -13,7 +13,7 @@ export class PendingBatch implements AckWaiter {
   readonly deadlineMs: number;
   readonly result: Promise<ProduceResult>;
   /** As it is to be appended. Recompression changes its bytes, and `acks` may turn from 1 into -1. */
-  one: ProduceOne;
+  request: PartitionProduce;
   /** These three are set when the batch is in the log. */
   baseOffset: Offset = NONE;
   endOffset: Offset = NONE;
@@ -23,16 +23,16 @@ export class PendingBatch implements AckWaiter {
 
   constructor(
     leader: LeaderReplica,
-    one: ProduceOne,
+    request: PartitionProduce,
     reservation: Reservation,
     startedMs: number,
     onSettled: (pending: PendingBatch, error: ErrorCode | undefined) => void,
   ) {
     this.leader = leader;
-    this.one = one;
+    this.request = request;
     this.reservation = reservation;
     this.startedMs = startedMs;
-    this.deadlineMs = startedMs + Math.max(0, one.timeoutMs);
+    this.deadlineMs = startedMs + Math.max(0, request.timeoutMs);
     this.#onSettled = onSettled;
     this.result = new Promise((resolve) => {
       this.#resolve = resolve;

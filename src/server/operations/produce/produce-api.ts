@@ -16,7 +16,7 @@ export interface ProduceSender {
   setBackpressure(isOn: boolean): void;
 }
 
-export interface ProduceOne {
+export interface PartitionProduce {
   readonly topic: string;
   readonly partition: PartitionIndex;
   /** One RecordBatch v2; the broker keeps and patches these bytes. */

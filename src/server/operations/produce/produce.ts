@@ -33,7 +33,12 @@ import { BatchValidator } from "./batch-validator.ts";
 import { CommitGate } from "./commit-gate.ts";
 import { InFlightLimit } from "./in-flight-limit.ts";
 import { PendingBatch } from "./pending-batch.ts";
-import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
+import type {
+  Admitted,
+  PartitionProduce,
+  ProduceResult,
+  ProduceTransaction,
+} from "./produce-api.ts";
 import { Reservation } from "./reservation.ts";
 import { retryRefusal, reusedSequence } from "./retry-check.ts";
 import type { SchemaDemands } from "./schema-demands.ts";
@@ -55,8 +60,8 @@ export interface ProduceServiceOptions {
 
 const PRODUCE_LABELS = { request: "Produce" };
 /** How long the disk may stall before an acks=0 batch, which has no timeout, is refused. */
-const DISK_MOVES_MS = 30_000;
-const SPARES_RETRIES: ReadonlySet<ErrorCode> = new Set([
+const DISK_STALL_MS = 30_000;
+const WAIVED_FOR_DUPLICATES: ReadonlySet<ErrorCode> = new Set([
   "MESSAGE_TOO_LARGE",
   "LEADER_NOT_AVAILABLE",
 ]);
@@ -117,52 +122,52 @@ export class ProduceService {
    * a reservation of its own, because the owner of an internal topic may take the batch instead.
    */
   whenOpen(
-    one: ProduceOne,
-    produce: (one: ProduceOne) => Promise<ProduceResult>,
+    request: PartitionProduce,
+    produce: (request: PartitionProduce) => Promise<ProduceResult>,
   ): Promise<ProduceResult> {
     const { openings } = this.#partitions;
-    if (!openings.delays(one)) return produce(one);
+    if (!openings.delays(request)) return produce(request);
     const { clock } = this.#ports;
     const startedMs = clock.monotonicMs();
-    const fits = one.batch.length >= BATCH_HEADER_BYTES && this.#inFlight.fits(one);
-    const waitMs = one.acks === 0 ? OPENING_LONGEST_MS : one.timeoutMs;
-    const reservation = new Reservation(this.#inFlight, one);
+    const fits = request.batch.length >= BATCH_HEADER_BYTES && this.#inFlight.fits(request);
+    const waitMs = request.acks === 0 ? OPENING_LONGEST_MS : request.timeoutMs;
+    const reservation = new Reservation(this.#inFlight, request);
     reservation.waitFor("opening");
-    return openings.run(one, fits ? waitMs : 0, () => {
+    return openings.run(request, fits ? waitMs : 0, () => {
       reservation.release();
       const waitedMs = Math.floor(clock.monotonicMs() - startedMs);
-      return produce({ ...one, timeoutMs: Math.max(0, one.timeoutMs - waitedMs) });
+      return produce({ ...request, timeoutMs: Math.max(0, request.timeoutMs - waitedMs) });
     });
   }
 
   /** Never rejects. */
-  produce(one: ProduceOne): Promise<ProduceResult> {
+  produce(request: PartitionProduce): Promise<ProduceResult> {
     const startedMs = this.#ports.clock.monotonicMs();
-    const internal = internalTopic(one.topic);
+    const internal = internalTopic(request.topic);
     const isRefused = internal
-      ? one.admit === undefined
-      : !one.isLetters && isDefaultLetterTopic(one.topic);
+      ? request.admit === undefined
+      : !request.isLetters && isDefaultLetterTopic(request.topic);
     if (isRefused) {
-      const message = `topic ${one.topic} is internal: only ${internal?.owner ?? "its queue"} writes to it`;
+      const message = `topic ${request.topic} is internal: only ${internal?.owner ?? "its queue"} writes to it`;
       const error = new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
-      return Promise.resolve(this.#refuse(one, error, NONE));
+      return Promise.resolve(this.#refuse(request, error, NONE));
     }
-    const leader = this.#partitions.leader(one.topic, one.partition);
+    const leader = this.#partitions.leader(request.topic, request.partition);
     if (leader === undefined) {
-      const { error, leader: hint } = this.#partitions.refusal(one.topic, one.partition);
+      const { error, leader: hint } = this.#partitions.refusal(request.topic, request.partition);
       const traffic = error.code === "UNKNOWN_TOPIC_OR_PARTITION";
-      const counted = traffic ? this.#traffic.unknown : this.#traffic.of(one.topic);
+      const counted = traffic ? this.#traffic.unknown : this.#traffic.of(request.topic);
       counted.produceRequests++;
       counted.produceFailures++;
       this.#traffic.failed("Produce", error.code);
       return Promise.resolve(refused(error, NONE, hint));
     }
-    this.#traffic.of(one.topic).produceRequests++;
-    const reservation = new Reservation(this.#inFlight, one);
-    const pending = new PendingBatch(leader, one, reservation, startedMs, this.#onSettled);
+    this.#traffic.of(request.topic).produceRequests++;
+    const reservation = new Reservation(this.#inFlight, request);
+    const pending = new PendingBatch(leader, request, reservation, startedMs, this.#onSettled);
     const level = this.#partitions.metadataVersion;
-    if (one.acks === 1 && isAcksOneAll(leader.config.leaderAcksEnable, level)) {
-      pending.one = { ...one, acks: -1, wasAcksOne: true };
+    if (request.acks === 1 && isAcksOneAll(leader.config.leaderAcksEnable, level)) {
+      pending.request = { ...request, acks: -1, wasAcksOne: true };
     }
     try {
       this.#receive(pending);
@@ -174,23 +179,23 @@ export class ProduceService {
 
   /** Like each later step, this moves the batch to a wait, answers it, or throws its refusal. */
   #receive(pending: PendingBatch): void {
-    const { leader, one } = pending;
-    const { acks } = one;
+    const { leader, request } = pending;
+    const { acks } = request;
     if (acks !== -1 && acks !== 0 && acks !== 1) {
       throw new OttlaError("INVALID_REQUIRED_ACKS", `acks is ${acks}; expected -1, 0 or 1`);
     }
     // Before any refusal, because a batch that is too large comes again in halves.
-    const header = peekBatchHeader(one.batch);
+    const header = peekBatchHeader(request.batch);
     if (header !== undefined) leader.log.producers.onReceived(header);
-    const rules = this.#rulesFor(leader, one);
-    const batch = validateBatchHeader(one.batch, rules);
+    const rules = this.#rulesFor(leader, request);
+    const batch = validateBatchHeader(request.batch, rules);
     const refusal = this.#partitions.writeRefusal(leader) ?? this.#holdRefusal?.(leader.name);
     if (refusal !== undefined) {
       // A batch that was written before the refusals began must not be reported as failed.
       const written = leader.log.producers.findDuplicate(batch.header);
       if (written === undefined) throw refusal;
-      this.#repeated(pending, batch, written);
-    } else if (!this.#inFlight.fits(one)) {
+      this.#acknowledgeDuplicate(pending, batch, written);
+    } else if (!this.#inFlight.fits(request)) {
       // Checked before validation starts, so that a refused batch leaves no work behind.
       this.#refuseUnlessWritten(pending, batch, this.#inFlight.refusal());
     } else if (isTransactional(batch.header) && !this.#permits?.mayJoin(leader, batch.header)) {
@@ -210,52 +215,58 @@ export class ProduceService {
 
   /** A transaction's first batch in a partition waits for the transaction's coordinator. */
   #submitWhenPermitted(pending: PendingBatch, batch: Batch, rules: ProduceRules): void {
-    const { leader, one } = pending;
+    const { leader, request } = pending;
     pending.reservation.waitFor("permit");
-    const timeoutMs = one.acks === 0 ? Number.POSITIVE_INFINITY : Math.max(0, one.timeoutMs);
-    this.#permits?.obtain(leader, batch.header, { ...transactionOf(one), timeoutMs }, (refusal) => {
-      this.#resume(pending, () => {
-        if (refusal !== undefined) throw refusal;
-        this.#submit(pending, batch, rules);
-      });
-      return pending.result;
-    });
+    const timeoutMs =
+      request.acks === 0 ? Number.POSITIVE_INFINITY : Math.max(0, request.timeoutMs);
+    this.#permits?.obtain(
+      leader,
+      batch.header,
+      { ...transactionOf(request), timeoutMs },
+      (refusal) => {
+        this.#resume(pending, () => {
+          if (refusal !== undefined) throw refusal;
+          this.#submit(pending, batch, rules);
+        });
+        return pending.result;
+      },
+    );
   }
 
   #submit(pending: PendingBatch, batch: Batch, rules: ProduceRules): void {
-    const { leader, one } = pending;
+    const { leader, request } = pending;
     const mustWait =
-      isFull(leader, one) ||
-      this.#waiting.hasEarlier(leader, one) ||
-      !this.#gate.admits(leader, one);
+      isAppendQueueFull(leader, request) ||
+      this.#waiting.hasEarlier(leader, request) ||
+      !this.#gate.admits(leader, request);
     const verdict = this.#validateWithSchemas(pending, batch, rules);
-    if (one.admit === undefined && !mustWait && !(verdict instanceof Promise)) {
-      this.#settleVerdict(pending, batch, verdict);
+    if (request.admit === undefined && !mustWait && !(verdict instanceof Promise)) {
+      this.#appendIfValid(pending, batch, verdict);
     } else this.#appendLater(pending, batch, verdict);
   }
 
-  #rulesFor(leader: LeaderReplica, one: ProduceOne): ProduceRules {
+  #rulesFor(leader: LeaderReplica, request: PartitionProduce): ProduceRules {
     const { config } = leader;
     // A batch in the log was within the limit when it was written. If its retry were refused
     // because `max.message.bytes` is lower now, the producer would split it, and the halves would
     // be written as duplicates.
-    const allowedBytes = Math.max(config.maxMessageBytes, writtenBytes(leader, one));
+    const allowedBytes = Math.max(config.maxMessageBytes, writtenBytes(leader, request));
     const { keysRequired, maxTimestamp, minTimestamp } = this.topicRules(config);
     return {
       crc32c: this.#ports.codecs.crc32c,
-      allowsTransaction: one.transaction !== undefined && this.#permits !== undefined,
-      keysRequired: keysRequired && one.admit === undefined,
-      maxMessageBytes: one.isLetters
+      allowsTransaction: request.transaction !== undefined && this.#permits !== undefined,
+      keysRequired: keysRequired && request.admit === undefined,
+      maxMessageBytes: request.isLetters
         ? LIMITS.letterBatchBytes
         : Math.min(allowedBytes, LIMITS.batchBytes),
       maxDecompressedBytes:
-        one.isLetters || one.admit !== undefined
+        request.isLetters || request.admit !== undefined
           ? undefined
           : Math.min(
               config.maxDecompressedMessageBytes ?? Infinity,
               LIMITS.decompressedRecordBytes,
             ),
-      refusesDeduplication: one.caller !== undefined && one.admit === undefined,
+      refusesDeduplication: request.caller !== undefined && request.admit === undefined,
       minTimestamp,
       maxTimestamp,
     };
@@ -266,11 +277,11 @@ export class ProduceService {
    * on its arrival, and a dead letter may be dead because of its schema.
    */
   #validateWithSchemas(
-    { leader, one }: PendingBatch,
+    { leader, request }: PendingBatch,
     batch: Batch,
     rules: ProduceRules,
   ): Verdict | Promise<Verdict> {
-    const { admit, caller, topic } = one;
+    const { admit, caller, topic } = request;
     const demand = leader.config.schemaDemand;
     if (demand === undefined || caller === undefined || admit !== undefined) {
       return this.#validate(leader, batch, rules);
@@ -292,7 +303,7 @@ export class ProduceService {
   }
 
   #appendLater(pending: PendingBatch, sent: Batch, verdict: Verdict | Promise<Verdict>): void {
-    const { leader, one, reservation } = pending;
+    const { leader, request, reservation } = pending;
     reservation.waitFor("order");
     const counted = Promise.resolve(verdict).then((valid) => this.#recount(pending, valid));
     const arrivalOffset = leader.log.logEndOffset;
@@ -300,41 +311,46 @@ export class ProduceService {
       reservation.waitFor("validation");
       let valid = await counted;
       let admitted: Admitted | undefined;
-      if (one.admit !== undefined && !(valid instanceof OttlaError) && !leader.closed) {
-        const outcome = await one.admit(valid).catch(toOttlaError);
+      if (request.admit !== undefined && !(valid instanceof OttlaError) && !leader.closed) {
+        const outcome = await request.admit(valid).catch(toOttlaError);
         if (!(outcome instanceof OttlaError)) admitted = outcome;
         valid = outcome instanceof OttlaError ? outcome : this.#recount(pending, outcome.batch);
-        if (admitted?.mustCommit && one.acks === 1) pending.one = { ...pending.one, acks: -1 };
+        if (admitted?.mustCommit && request.acks === 1)
+          pending.request = { ...pending.request, acks: -1 };
       }
-      const place = (refusal: OttlaError | undefined): void => {
+      const appendOrRefuse = (refusal: OttlaError | undefined): void => {
         // During the wait, the transaction may have ended or the topic may have been demoted.
-        const isClassic = one.transaction?.version === 1;
+        const isClassic = request.transaction?.version === 1;
         const ended = isClassic ? endedSince(leader, sent.header, arrivalOffset) : undefined;
-        const late = ended ?? refusal ?? this.#partitions.writeRefusal(leader);
+        const lateRefusal = ended ?? refusal ?? this.#partitions.writeRefusal(leader);
         const { logEndOffset } = leader.log;
-        if (late === undefined) this.#settleVerdict(pending, sent, valid);
-        else this.#refuseUnlessWritten(pending, sent, late);
+        if (lateRefusal === undefined) this.#appendIfValid(pending, sent, valid);
+        else this.#refuseUnlessWritten(pending, sent, lateRefusal);
         if (leader.log.logEndOffset > logEndOffset) admitted?.onAppended();
       };
-      if (valid instanceof OttlaError) return this.#resume(pending, () => place(undefined));
+      if (valid instanceof OttlaError)
+        return this.#resume(pending, () => appendOrRefuse(undefined));
       await new Promise<void>((resolve) => {
         this.#whenSpace(pending, (refusal) => {
-          this.#resume(pending, () => place(refusal));
+          this.#resume(pending, () => appendOrRefuse(refusal));
           resolve();
         });
       });
     };
-    this.#waiting.run(leader, one, work).catch((thrown: unknown) => this.#fail(pending, thrown));
+    this.#waiting
+      .run(leader, request, work)
+      .catch((thrown: unknown) => this.#fail(pending, thrown));
   }
 
   /** Recompression changes the size of the batch, and the new size counts from then on. */
   #recount(pending: PendingBatch, valid: Verdict): Verdict {
     if (valid instanceof OttlaError) return valid;
-    const { one, reservation } = pending;
+    const { request, reservation } = pending;
     const grownBytes = valid.bytes.length - reservation.bytes;
-    if (grownBytes > 0 && !this.#inFlight.fits(one, grownBytes)) return this.#inFlight.refusal();
+    if (grownBytes > 0 && !this.#inFlight.fits(request, grownBytes))
+      return this.#inFlight.refusal();
     reservation.resize(valid.bytes.length);
-    pending.one = { ...one, batch: valid.bytes };
+    pending.request = { ...request, batch: valid.bytes };
     return valid;
   }
 
@@ -343,9 +359,9 @@ export class ProduceService {
    * by now: its timestamps have aged, or a setting has changed. A refusal would report written records
    * as failed. Nor does it need the schema registry.
    */
-  #settleVerdict(pending: PendingBatch, sent: Batch, verdict: Verdict): void {
-    if (!(verdict instanceof OttlaError)) this.#place(pending, verdict);
-    else if (verdict instanceof RecordsRefused || SPARES_RETRIES.has(verdict.code)) {
+  #appendIfValid(pending: PendingBatch, sent: Batch, verdict: Verdict): void {
+    if (!(verdict instanceof OttlaError)) this.#append(pending, verdict);
+    else if (verdict instanceof RecordsRefused || WAIVED_FOR_DUPLICATES.has(verdict.code)) {
       this.#refuseUnlessWritten(pending, sent, verdict);
     } else throw verdict;
   }
@@ -353,31 +369,38 @@ export class ProduceService {
   #refuseUnlessWritten(pending: PendingBatch, sent: Batch, refusal: OttlaError): void {
     const duplicate = pending.leader.log.producers.findDuplicate(sent.header);
     if (duplicate === undefined) throw refusal;
-    this.#repeated(pending, sent, duplicate);
+    this.#acknowledgeDuplicate(pending, sent, duplicate);
   }
 
   /** Such a producer continues its sequence, as on Kafka. The SDK takes a new id instead. */
-  #isOfAnotherCluster({ refuseForgotten }: ProduceOne, { header }: Batch): boolean {
+  #isOfAnotherCluster({ refuseForgotten }: PartitionProduce, { header }: Batch): boolean {
     if (refuseForgotten === true || header.producerId < 0) return false;
     return isDistantProducerId(header.producerId, this.#nextProducerId?.() ?? header.producerId);
   }
 
-  #place(pending: PendingBatch, batch: Batch): void {
-    const { leader, one, reservation } = pending;
+  #append(pending: PendingBatch, batch: Batch): void {
+    const { leader, request, reservation } = pending;
     const { config } = leader;
-    const { acks, topic } = one;
-    const short = acks === -1 && leader.underMinIsr;
-    if (!short) leader.log.producers.admit(batch.header.producerId, this.#ports.clock.wallMs());
-    const checked = this.#isOfAnotherCluster(one, batch) ? { ...one, startsAnywhere: true } : one;
-    const duplicate = (short ? repeatedBatch : checkSequence)(leader, checked, batch);
+    const { acks, topic } = request;
+    const isUnderMinIsr = acks === -1 && leader.underMinIsr;
+    if (!isUnderMinIsr)
+      leader.log.producers.admit(batch.header.producerId, this.#ports.clock.wallMs());
+    const checked = this.#isOfAnotherCluster(request, batch)
+      ? { ...request, startsAnywhere: true }
+      : request;
+    const duplicate = (isUnderMinIsr ? duplicateUnderMinIsr : checkSequence)(
+      leader,
+      checked,
+      batch,
+    );
     if (duplicate !== undefined) {
-      this.#repeated(pending, batch, duplicate);
+      this.#acknowledgeDuplicate(pending, batch, duplicate);
       return;
     }
     // If the brokers' disks fill together, that is why the followers have left the ISR.
-    if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);
+    if (isUnderMinIsr) throw leader.log.diskFull ?? notEnoughReplicas(leader, request);
     if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
-    if (this.#inFlight.isExcess(one, reservation.bytes) && !startsSequence(leader, one))
+    if (this.#inFlight.isExcess(request, reservation.bytes) && !startsSequence(leader, request))
       throw this.#inFlight.refusal();
     let stamped = batch;
     if (config.messageTimestampType === "LogAppendTime") {
@@ -385,7 +408,7 @@ export class ProduceService {
       stamped = stampLogAppendTime(batch, pending.logAppendTimeMs, this.#ports.codecs.crc32c);
     }
     const baseOffset = leader.append(stamped);
-    this.#gate.onAppended(leader, one);
+    this.#gate.onAppended(leader, request);
     const traffic = this.#traffic.of(topic);
     traffic.messagesIn += batch.header.recordsCount;
     traffic.bytesIn += batch.header.sizeBytes;
@@ -393,15 +416,19 @@ export class ProduceService {
   }
 
   /** Acknowledges a duplicate when and how the original batch is acknowledged. */
-  #repeated(pending: PendingBatch, batch: Batch, { baseOffset, lastOffset }: DuplicateBatch): void {
-    const { leader, one } = pending;
+  #acknowledgeDuplicate(
+    pending: PendingBatch,
+    batch: Batch,
+    { baseOffset, lastOffset }: DuplicateBatch,
+  ): void {
+    const { leader, request } = pending;
     const stamps = leader.config.messageTimestampType === "LogAppendTime";
     const written = stamps ? leader.log.producers.get(batch.header.producerId)?.batches : undefined;
     const first = written?.find((each) => each.baseOffset === baseOffset);
     // A batch before the last five cannot be compared, and this producer's sequence has just been upset.
-    if (baseOffset < 0 && this.#isOfAnotherCluster(one, batch)) throw reusedSequence(batch);
+    if (baseOffset < 0 && this.#isOfAnotherCluster(request, batch)) throw reusedSequence(batch);
     // The SDK reuses no sequence, and an admitted batch is not stored as it was sent.
-    if (baseOffset >= 0 && one.refuseForgotten !== true && one.admit === undefined) {
+    if (baseOffset >= 0 && request.refuseForgotten !== true && request.admit === undefined) {
       const leftMs = pending.deadlineMs - this.#ports.clock.monotonicMs();
       const compared = retryRefusal(this.#ports, leader.log, { baseOffset, sent: batch, leftMs });
       pending.reviewAnswer(async (answer) => {
@@ -415,7 +442,7 @@ export class ProduceService {
 
   #awaitAck(pending: PendingBatch, baseOffset: Offset, lastOffset: Offset): void {
     const { leader } = pending;
-    const { acks } = pending.one;
+    const { acks } = pending.request;
     pending.baseOffset = baseOffset;
     pending.endOffset = lastOffset + 1;
     pending.reservation.waitFor("acknowledgement");
@@ -425,14 +452,18 @@ export class ProduceService {
   }
 
   readonly #onSettled = (pending: PendingBatch, error: ErrorCode | undefined): void => {
-    const { baseOffset, leader, logAppendTimeMs, one, startedMs } = pending;
+    const { baseOffset, leader, logAppendTimeMs, request, startedMs } = pending;
     const seconds = (this.#ports.clock.monotonicMs() - startedMs) / 1_000;
     this.#ports.meter.observe("ottla_request_duration_seconds", PRODUCE_LABELS, seconds);
-    const { logStartOffset } = leader.whole;
+    const { logStartOffset } = leader.unifiedLog;
     pending.answer(
       error === undefined
         ? { error, baseOffset, logAppendTimeMs, logStartOffset, leader: undefined }
-        : this.#refuse(one, new OttlaError(error, lateMessage(error, one)), logStartOffset),
+        : this.#refuse(
+            request,
+            new OttlaError(error, unacknowledgedMessage(error, request)),
+            logStartOffset,
+          ),
     );
   };
 
@@ -442,20 +473,20 @@ export class ProduceService {
    * behind a later one that fits, and an acks=0 producer would not notice the loss.
    */
   #whenSpace(pending: PendingBatch, proceed: (refusal: OttlaError | undefined) => void): void {
-    const { leader, one, reservation, startedMs } = pending;
-    const untilMs = one.acks === 0 ? Infinity : pending.deadlineMs;
-    const waitsForDisk = (): boolean => !leader.closed && isFull(leader, one);
+    const { leader, request, reservation, startedMs } = pending;
+    const untilMs = request.acks === 0 ? Infinity : pending.deadlineMs;
+    const waitsForDisk = (): boolean => !leader.closed && isAppendQueueFull(leader, request);
     reservation.waitFor("window");
-    this.#gate.enter(leader, one, untilMs, (isLate) => {
-      if (isLate && !startsSequence(leader, one)) return proceed(saturated(one));
+    this.#gate.enter(leader, request, untilMs, (isLate) => {
+      if (isLate && !startsSequence(leader, request)) return proceed(saturated(request));
       if (!waitsForDisk()) return proceed(undefined);
       reservation.waitFor("disk");
       const deadlineMs =
-        one.acks === 0 ? Math.max(startedMs, leader.diskMovedMs) + DISK_MOVES_MS : untilMs;
+        request.acks === 0 ? Math.max(startedMs, leader.diskProgressMs) + DISK_STALL_MS : untilMs;
       void new Promise((settle: AckWaiter["settle"]) => {
         leader.wait(1, { endOffset: leader.log.durableEndOffset + 1, deadlineMs, settle });
       }).then((error) => {
-        if (error !== undefined && waitsForDisk()) proceed(diskBehind(leader, one));
+        if (error !== undefined && waitsForDisk()) proceed(diskBehind(leader, request));
         else this.#whenSpace(pending, proceed);
       });
     });
@@ -465,20 +496,20 @@ export class ProduceService {
     pending.answer(this.#refusalOf(pending, thrown));
   }
 
-  #refusalOf({ leader, one }: PendingBatch, thrown: unknown): ProduceResult {
+  #refusalOf({ leader, request }: PendingBatch, thrown: unknown): ProduceResult {
     const error = toOttlaError(thrown);
     // Not a refusal: an invariant broke while the log was being changed.
     if (error.code === "UNKNOWN_SERVER_ERROR") this.#ports.fatal("produce failed", thrown);
-    return this.#refuse(one, error, leader.whole.logStartOffset);
+    return this.#refuse(request, error, leader.unifiedLog.logStartOffset);
   }
 
-  #refuse(one: ProduceOne, error: OttlaError, logStartOffset: Offset): ProduceResult {
-    const traffic = this.#traffic.of(one.topic);
+  #refuse(request: PartitionProduce, error: OttlaError, logStartOffset: Offset): ProduceResult {
+    const traffic = this.#traffic.of(request.topic);
     traffic.produceFailures++;
-    if (error.code === "MESSAGE_TOO_LARGE") traffic.bytesRejected += one.batch.length;
+    if (error.code === "MESSAGE_TOO_LARGE") traffic.bytesRejected += request.batch.length;
     this.#traffic.failed("Produce", error.code);
     const moved = error.code === "NOT_LEADER_OR_FOLLOWER";
-    const hint = moved ? this.#partitions.hint(one.topic, one.partition) : undefined;
+    const hint = moved ? this.#partitions.hint(request.topic, request.partition) : undefined;
     const result = refused(itemError(error), logStartOffset, hint);
     if (!(error instanceof RecordsRefused)) return result;
     this.#demands.count(error.schemaErrorsCount);
@@ -495,32 +526,32 @@ function refused(
   return { error, baseOffset, logAppendTimeMs: NONE, logStartOffset, leader };
 }
 
-function isFull({ log }: LeaderReplica, { batch }: ProduceOne): boolean {
+function isAppendQueueFull({ log }: LeaderReplica, { batch }: PartitionProduce): boolean {
   return log.queuedBytes + batch.length > LIMITS.appendQueueBytes;
 }
 
 /** The size of an oversized batch that the log already has; otherwise 0. */
-function writtenBytes({ log, config }: LeaderReplica, { batch: bytes }: ProduceOne): number {
+function writtenBytes({ log, config }: LeaderReplica, { batch: bytes }: PartitionProduce): number {
   if (bytes.length <= config.maxMessageBytes || bytes.length < BATCH_HEADER_BYTES) return 0;
   return log.producers.findDuplicate(readBatchHeader(bytes)) === undefined ? 0 : bytes.length;
 }
 
 /** `validateBatchHeader` has refused a transactional batch that came without its transaction. */
-function transactionOf({ transaction }: ProduceOne): ProduceTransaction {
+function transactionOf({ transaction }: PartitionProduce): ProduceTransaction {
   return transaction as ProduceTransaction;
 }
 
 /** Returns the earlier batch that this one repeats, if any. */
 function checkSequence(
   { log }: LeaderReplica,
-  one: ProduceOne,
+  request: PartitionProduce,
   batch: Batch,
 ): DuplicateBatch | undefined {
-  const mayStart = one.startsAnywhere === true && !isTransactional(batch.header);
+  const mayStart = request.startsAnywhere === true && !isTransactional(batch.header);
   if (mayStart && log.producers.get(batch.header.producerId) === undefined) return undefined;
   return isTransactional(batch.header)
-    ? log.producers.checkTransactional(batch.header, transactionOf(one).version)
-    : log.producers.check(batch.header, one.refuseForgotten);
+    ? log.producers.checkTransactional(batch.header, transactionOf(request).version)
+    : log.producers.check(batch.header, request.refuseForgotten);
 }
 
 /**
@@ -528,22 +559,25 @@ function checkSequence(
  * it, the next batch would overtake it or get UNKNOWN_PRODUCER_ID, and either can be fatal to the client.
  * The same holds for the first batch after its state has expired.
  */
-function startsSequence({ log }: LeaderReplica, { batch, refuseForgotten }: ProduceOne): boolean {
+function startsSequence(
+  { log }: LeaderReplica,
+  { batch, refuseForgotten }: PartitionProduce,
+): boolean {
   const { producerId } = readBatchHeader(batch);
   return producerId >= 0 && refuseForgotten !== true && !log.producers.isCurrent(producerId);
 }
 
-function saturated({ partition, timeoutMs, topic }: ProduceOne): OttlaError {
+function saturated({ partition, timeoutMs, topic }: PartitionProduce): OttlaError {
   return new OttlaError(
     "THROTTLING_QUOTA_EXCEEDED",
     `${topic}-${partition}: not appended within ${timeoutMs} ms, because the in-sync replicas are busy with earlier batches`,
   );
 }
 
-function diskBehind({ log }: LeaderReplica, one: ProduceOne): OttlaError {
+function diskBehind({ log }: LeaderReplica, request: PartitionProduce): OttlaError {
   return new OttlaError(
     "THROTTLING_QUOTA_EXCEEDED",
-    `${log.queuedBytes} bytes wait for the disk of ${one.topic}-${one.partition}; the limit is ${LIMITS.appendQueueBytes}`,
+    `${log.queuedBytes} bytes wait for the disk of ${request.topic}-${request.partition}; the limit is ${LIMITS.appendQueueBytes}`,
   );
 }
 
@@ -556,13 +590,13 @@ function leadershipChanged(): OttlaError {
  * While the ISR is too small, every new batch gets NOT_ENOUGH_REPLICAS whatever its sequence.
  * OUT_OF_ORDER for a second in-flight batch would make the producer give up instead of retrying.
  */
-function repeatedBatch(
+function duplicateUnderMinIsr(
   leader: LeaderReplica,
-  one: ProduceOne,
+  request: PartitionProduce,
   batch: Batch,
 ): DuplicateBatch | undefined {
   try {
-    return checkSequence(leader, { ...one, refuseForgotten: false }, batch);
+    return checkSequence(leader, { ...request, refuseForgotten: false }, batch);
   } catch (thrown) {
     const { code } = toOttlaError(thrown);
     if (code === "OUT_OF_ORDER_SEQUENCE_NUMBER" || code === "UNKNOWN_PRODUCER_ID") return undefined;
@@ -570,20 +604,22 @@ function repeatedBatch(
   }
 }
 
-function notEnoughReplicas({ isr, config }: LeaderReplica, one: ProduceOne): OttlaError {
-  const hint = one.wasAcksOne ? `; acks=1 needs them too, unless ${LEADER_ACKS_ENABLE}=true` : "";
+function notEnoughReplicas({ isr, config }: LeaderReplica, request: PartitionProduce): OttlaError {
+  const hint = request.wasAcksOne
+    ? `; acks=1 needs them too, unless ${LEADER_ACKS_ENABLE}=true`
+    : "";
   return new OttlaError(
     "NOT_ENOUGH_REPLICAS",
-    `${one.topic}-${one.partition} has ${isr.length} in-sync replicas, min.insync.replicas is ${config.minInsyncReplicas}${hint}`,
+    `${request.topic}-${request.partition} has ${isr.length} in-sync replicas, min.insync.replicas is ${config.minInsyncReplicas}${hint}`,
     { field: "min.insync.replicas" },
   );
 }
 
-function lateMessage(error: ErrorCode, one: ProduceOne): string {
-  const partition = `${one.topic}-${one.partition}`;
+function unacknowledgedMessage(error: ErrorCode, request: PartitionProduce): string {
+  const partition = `${request.topic}-${request.partition}`;
   switch (error) {
     case "REQUEST_TIMED_OUT":
-      return `${partition}: appended, but not acknowledged by the in-sync replicas within ${one.timeoutMs} ms`;
+      return `${partition}: appended, but not acknowledged by the in-sync replicas within ${request.timeoutMs} ms`;
     case "NOT_ENOUGH_REPLICAS_AFTER_APPEND":
       return `${partition}: appended, then the in-sync replicas became fewer than min.insync.replicas`;
     case "KAFKA_STORAGE_ERROR":

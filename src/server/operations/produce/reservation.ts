@@ -1,17 +1,17 @@
 /** What a produced batch waits for, and the in-flight memory that it holds meanwhile. */
 import { assert } from "../../../core/base/assert.ts";
 import type { BatchWait, InFlightLimit } from "./in-flight-limit.ts";
-import type { ProduceOne } from "./produce-api.ts";
+import type { PartitionProduce } from "./produce-api.ts";
 
 /** Holds the batch's bytes from its first wait until `release`. */
 export class Reservation {
   readonly #limit: InFlightLimit;
-  readonly #acks: ProduceOne["acks"];
+  readonly #acks: PartitionProduce["acks"];
   readonly #receivedBytes: number;
   #state: "received" | BatchWait | "released" = "received";
   #bytes = 0;
 
-  constructor(limit: InFlightLimit, { acks, batch }: ProduceOne) {
+  constructor(limit: InFlightLimit, { acks, batch }: PartitionProduce) {
     this.#limit = limit;
     this.#acks = acks;
     this.#receivedBytes = batch.length;

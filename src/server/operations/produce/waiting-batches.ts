@@ -7,12 +7,12 @@ import { OVERLOAD } from "../../../core/model/overload.ts";
 import { Pool, type Pools } from "../../../core/model/pool.ts";
 import { readBatchHeader } from "../../../core/record/batch.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
-import type { ProduceOne, ProduceSender } from "./produce-api.ts";
+import type { PartitionProduce, ProduceSender } from "./produce-api.ts";
 
 interface LastBatch {
-  readonly one: ProduceOne;
+  readonly request: PartitionProduce;
   /** Settles when the batch is appended or refused. */
-  readonly over: Promise<void>;
+  readonly done: Promise<void>;
 }
 
 export class WaitingBatches {
@@ -32,32 +32,32 @@ export class WaitingBatches {
     return sum;
   }
 
-  hasEarlier(leader: LeaderReplica, one: ProduceOne): boolean {
+  hasEarlier(leader: LeaderReplica, request: PartitionProduce): boolean {
     const orders = this.#last.get(leader);
-    return orders !== undefined && earlierThan(one, orders).length > 0;
+    return orders !== undefined && earlierThan(request, orders).length > 0;
   }
 
   /** Runs `work` after that of the earlier batches. */
   run<Result>(
     leader: LeaderReplica,
-    one: ProduceOne,
+    request: PartitionProduce,
     work: () => Promise<Result>,
   ): Promise<Result> {
-    const order = orderOf(one);
+    const order = orderOf(request);
     const orders = this.#last.get(leader) ?? new Map<unknown, LastBatch>();
-    const result = Promise.all(earlierThan(one, orders)).then(work);
+    const result = Promise.all(earlierThan(request, orders)).then(work);
     const leave = (): void => {
-      if (orders.get(order)?.over === over) orders.delete(order);
+      if (orders.get(order)?.done === done) orders.delete(order);
       if (orders.size === 0) this.#last.delete(leader);
-      this.#count(one, -one.batch.length);
+      this.#count(request, -request.batch.length);
     };
-    const over = result.then(leave, leave);
-    this.#last.set(leader, orders.set(order, { one, over }));
-    this.#count(one, one.batch.length);
+    const done = result.then(leave, leave);
+    this.#last.set(leader, orders.set(order, { request, done }));
+    this.#count(request, request.batch.length);
     return result;
   }
 
-  #count({ sender }: ProduceOne, addedBytes: number): void {
+  #count({ sender }: PartitionProduce, addedBytes: number): void {
     if (sender === undefined) return;
     const bytes = (this.#bytes.get(sender) ?? 0) + addedBytes;
     if (bytes === 0) this.#bytes.delete(sender);
@@ -73,17 +73,22 @@ export class WaitingBatches {
  * A batch without sequences also follows those of its client's closed connections. Otherwise one of them
  * could be appended after its own retry and after newer records, and bring back a key's old value.
  */
-function earlierThan(one: ProduceOne, orders: ReadonlyMap<unknown, LastBatch>): Promise<void>[] {
-  const own = orders.get(orderOf(one));
-  const earlier = own === undefined ? [] : [own.over];
-  if (one.caller === undefined || readBatchHeader(one.batch).producerId >= 0) return earlier;
-  for (const { one: other, over } of orders.values()) {
-    if (other.sender?.closed && other.caller?.clientId === one.caller.clientId) earlier.push(over);
+function earlierThan(
+  request: PartitionProduce,
+  orders: ReadonlyMap<unknown, LastBatch>,
+): Promise<void>[] {
+  const own = orders.get(orderOf(request));
+  const earlier = own === undefined ? [] : [own.done];
+  if (request.caller === undefined || readBatchHeader(request.batch).producerId >= 0)
+    return earlier;
+  for (const { request: other, done } of orders.values()) {
+    if (other.sender?.closed && other.caller?.clientId === request.caller.clientId)
+      earlier.push(done);
   }
   return earlier;
 }
 
 /** `admit` decides by all earlier batches of the partition, so those batches share one order. */
-function orderOf({ admit, sender }: ProduceOne): unknown {
+function orderOf({ admit, sender }: PartitionProduce): unknown {
   return admit === undefined ? sender : undefined;
 }

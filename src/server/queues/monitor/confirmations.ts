@@ -85,16 +85,16 @@ export class Confirmations {
   async measure({ olderThanMs, partition, topicId }: MeasuredPartition): Promise<Stored | null> {
     const leader = this.#lifecycle.replicas.get(topicId, partition)?.leader;
     if (leader === undefined) return null;
-    const { log, whole } = leader;
-    const [start, end] = [whole.logStartOffset, log.logEndOffset];
-    const { tiered } = whole;
+    const { log, unifiedLog } = leader;
+    const [start, end] = [unifiedLog.logStartOffset, log.logEndOffset];
+    const { tiered } = unifiedLog;
     const sizeBytes = tiered
       ? tiered.sizeBytes + untieredBytes(log, tiered.endOffset)
       : log.sizeBytes;
     const stored = { recordsCount: end - start, expiringCount: 0, sizeBytes };
     if (olderThanMs === undefined || start === end) return stored;
     const keptMs = Math.max(0, Math.floor(this.#ports.clock.wallMs() + SOON_MS - olderThanMs));
-    const found = await whole.offsetForTimestamp(keptMs, end).catch(() => null);
+    const found = await unifiedLog.offsetForTimestamp(keptMs, end).catch(() => null);
     if (found === null) return null;
     const firstKept = Math.min(found?.offset ?? end, appendedSince(log.appendTimes, keptMs));
     return { ...stored, expiringCount: Math.max(0, firstKept - start) };

@@ -42,7 +42,7 @@ export class LetterLogs {
   hasLetter(name: ReplicaName, endOffset: Offset, isOfQueue: boolean): boolean | undefined {
     const replica = this.#replicaOf(name);
     if (replica === undefined) return undefined;
-    const start = replica.whole.logStartOffset;
+    const start = replica.unifiedLog.logStartOffset;
     let search = this.#searches.get(replica.log);
     if (search?.start !== start || search.isOfQueue !== isOfQueue) {
       search = { start, isOfQueue, end: start, otherBytes: 0, isFound: false };
@@ -59,7 +59,7 @@ export class LetterLogs {
     for (const name of wanted) {
       const replica = this.#replicaOf(name);
       const search = replica && this.#searches.get(replica.log);
-      if (replica === undefined || search?.start !== replica.whole.logStartOffset) continue;
+      if (replica === undefined || search?.start !== replica.unifiedLog.logStartOffset) continue;
       try {
         await this.#continue(replica, search);
       } catch (thrown) {
@@ -72,9 +72,9 @@ export class LetterLogs {
 
   /** Letters are written in batches of their own. A tiered log is downloaded only if it has no local record. */
   async #continue(replica: ReadableReplica, search: Search): Promise<void> {
-    const { highWatermark, log, name, whole } = replica;
-    const isLocal = log.logStartOffset < highWatermark || !whole.isRemote(search.start);
-    const part = isLocal ? log : await whole.download(search.start);
+    const { highWatermark, log, name, unifiedLog } = replica;
+    const isLocal = log.logStartOffset < highWatermark || !unifiedLog.isRemote(search.start);
+    const part = isLocal ? log : await unifiedLog.download(search.start);
     let from = isLocal ? Math.max(search.end, log.logStartOffset) : search.start;
     while (from < highWatermark && !isOver(search)) {
       const batches = await part.read(from, { maxBytes: READ_BYTES, upTo: highWatermark });

@@ -95,11 +95,11 @@ export class DeadLetters {
   }
 
   async #read(dead: readonly DeadRange[]): Promise<Originals> {
-    const { log, whole, highWatermark } = this.#options.replica;
+    const { log, unifiedLog, highWatermark } = this.#options.replica;
     const records = new Map<Offset, StoredRecord>();
     const { first } = dead[0] as DeadRange;
-    if (first < whole.logStartOffset) return { records, endOffset: whole.logStartOffset };
-    const part = whole.isRemote(first) ? await whole.download(first) : log;
+    if (first < unifiedLog.logStartOffset) return { records, endOffset: unifiedLog.logStartOffset };
+    const part = unifiedLog.isRemote(first) ? await unifiedLog.download(first) : log;
     const batches = await part.read(first, { maxBytes: BATCH_BYTES, upTo: highWatermark });
     const final = batches.at(-1);
     if (final === undefined) {

@@ -66,7 +66,7 @@ export class LogPages {
   }
 
   async #read(offset: Offset, isolationLevel: IsolationLevel, maxBytes: number): Promise<void> {
-    const log = this.#replica.whole.at(offset);
+    const log = this.#replica.unifiedLog.at(offset);
     if (log === undefined) return;
     const index = isolationLevel === "read_committed" ? log.aborted : undefined;
     const batches = await log.read(offset, { maxBytes, upTo: this.endOffset(isolationLevel) });

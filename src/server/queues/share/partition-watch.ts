@@ -98,7 +98,7 @@ export class PartitionWatch {
   /** The job left the log before its dead letter could copy it. */
   lostBeforeLetter(offset: Offset): void {
     const span = { first: offset, last: offset };
-    const isHole = offset >= this.#leader.whole.logStartOffset;
+    const isHole = offset >= this.#leader.unifiedLog.logStartOffset;
     this.#ledger.skipped(
       span,
       isHole ? { ...span, records: [], isSkipped: false } : undefined,
@@ -115,7 +115,7 @@ export class PartitionWatch {
     const window = this.#window;
     let jobs: JobsReport | undefined;
     if (window !== undefined && !this.#isClosed) {
-      window.removeBelow(this.#leader.whole.logStartOffset);
+      window.removeBelow(this.#leader.unifiedLog.logStartOffset);
       this.#busy ??= this.#readLog(window, isolationLevel, isFetched).finally(() => {
         this.#busy = undefined;
       });
@@ -200,11 +200,11 @@ export class PartitionWatch {
     isFetched: boolean,
   ): Promise<void> {
     const leader = this.#leader;
-    const { whole } = leader;
+    const { unifiedLog } = leader;
     try {
-      const offset = Math.max(window.startOffset, whole.logStartOffset);
-      if (whole.isRemote(offset))
-        this.#oldest = { offset, timestamp: whole.remoteTimestampAt(offset) };
+      const offset = Math.max(window.startOffset, unifiedLog.logStartOffset);
+      if (unifiedLog.isRemote(offset))
+        this.#oldest = { offset, timestamp: unifiedLog.remoteTimestampAt(offset) };
       else if (offset !== this.#oldest.offset || this.#oldest.timestamp === NONE) {
         const { header, offset: at } = await nextRecord(leader, offset);
         this.#oldest = { offset, timestamp: header ? timestampWithin(header, at) : NONE };
@@ -212,7 +212,8 @@ export class PartitionWatch {
       await this.#surveyBacklog(window, isolationLevel);
       // Fetches wait in silence for an object store that is down.
       const isAwaited = isFetched && this.#stalledMs() >= STALL_MS;
-      if (isAwaited && whole.isRemote(window.endOffset)) await whole.download(window.endOffset);
+      if (isAwaited && unifiedLog.isRemote(window.endOffset))
+        await unifiedLog.download(window.endOffset);
       this.attempted("log", undefined);
     } catch (thrown) {
       if (!(thrown instanceof OttlaError)) throw thrown;
@@ -252,7 +253,7 @@ function surveyed({ batch, first, last, records }: PageBatch): SurveyedBatch {
 }
 
 /** An estimate, which takes the records of a segment to be of one size. */
-function bytesFrom({ log, whole: { tiered } }: ReadableReplica, offset: Offset): number {
+function bytesFrom({ log, unifiedLog: { tiered } }: ReadableReplica, offset: Offset): number {
   const part = (bytes: number, start: Offset, end: Offset, from: Offset): number =>
     end <= Math.max(from, start) ? 0 : (bytes * (end - Math.max(from, start))) / (end - start);
   let bytes = tiered ? part(tiered.sizeBytes, tiered.startOffset, tiered.endOffset, offset) : 0;

@@ -259,10 +259,11 @@ export class ShareFetch {
       }
       try {
         // The end of a download wakes the fetch, and the other partitions go first.
-        if (leader.whole.at(offset) === undefined) break;
+        if (leader.unifiedLog.at(offset) === undefined) break;
         await pages.load(offset, settings.isolationLevel, request.memory);
       } catch (thrown) {
-        if (offset < leader.whole.logStartOffset || wasTieredAway(leader, offset, thrown)) continue;
+        if (offset < leader.unifiedLog.logStartOffset || wasTieredAway(leader, offset, thrown))
+          continue;
         if (taken.batches.length > 0) break;
         const error = partitionError(topic, id.partition, thrown);
         return { ...emptySharePartition(id), ...partitions.refusal(id, error) };

@@ -27,7 +27,7 @@ import type { GroupApi } from "../../coordinator/groups/group-api.ts";
 import type { ShareGroupCoordinator } from "../../coordinator/groups/share-group-coordinator.ts";
 import { CallChannel, type Peers } from "../../links/call-channel.ts";
 import { MessageBatch } from "../../links/message-batch.ts";
-import type { ProduceOne, ProduceResult } from "../../operations/produce/produce-api.ts";
+import type { PartitionProduce, ProduceResult } from "../../operations/produce/produce-api.ts";
 import type { LetterTopics } from "./letter-topics.ts";
 import { bytesOf, MESSAGE_BYTES } from "./message-size.ts";
 import type { ShareStore } from "./share-store.ts";
@@ -36,7 +36,7 @@ export interface ShareLinksOptions extends Peers {
   readonly groups: Pick<GroupApi, "findCoordinator">;
   readonly coordinator: Pick<ShareGroupCoordinator, "accessState">;
   readonly letterTopics: Pick<LetterTopics, "prepare">;
-  readonly produce: (one: ProduceOne) => Promise<Pick<ProduceResult, "error">>;
+  readonly produce: (request: PartitionProduce) => Promise<Pick<ProduceResult, "error">>;
 }
 
 /** How long a batch waits for the in-sync replicas. */
@@ -133,7 +133,7 @@ export class ShareLinks implements ShareStore {
     }
     // The log keeps and patches the bytes, and the caller may send them again.
     const batch = new Uint8Array(call.batch);
-    const one = {
+    const request = {
       topic,
       partition,
       batch,
@@ -141,6 +141,6 @@ export class ShareLinks implements ShareStore {
       acks: -1,
       timeoutMs: PRODUCE_TIMEOUT_MS,
     } as const;
-    return { error: (await produce(one)).error, stateEpoch: NONE, state: NO_SHARE_STATE };
+    return { error: (await produce(request)).error, stateEpoch: NONE, state: NO_SHARE_STATE };
   }
 }

@@ -181,7 +181,7 @@ export class SharePartition implements LeaderListener {
     if (this.#context.settingsOf(this.#groupId).isPaused) return undefined;
     if (this.#isReadOnly()) return undefined;
     const window = this.#current();
-    window?.removeBelow(this.leader.whole.logStartOffset);
+    window?.removeBelow(this.leader.unifiedLog.logStartOffset);
     return window;
   }
 
@@ -470,7 +470,7 @@ export class SharePartition implements LeaderListener {
   }
 
   #lastLoss(): Pick<ShareStateRequest, "epochsToLoss"> {
-    const { log, name, whole } = this.leader;
+    const { log, name, unifiedLog } = this.leader;
     const epoch = this.#context.image().topics.get(name.topicId)?.partitions[
       name.partition
     ]?.lossEpoch;
@@ -479,7 +479,7 @@ export class SharePartition implements LeaderListener {
     const earlier = log.epochs.starts
       .filter((one) => one.epoch < epoch)
       .slice(-EARLIER_EPOCHS_COUNT);
-    return { epochsToLoss: [...earlier, { epoch, startOffset: whole.epochStart(epoch) }] };
+    return { epochsToLoss: [...earlier, { epoch, startOffset: unifiedLog.epochStart(epoch) }] };
   }
 
   async #load(ifStarted: boolean): Promise<void> {
@@ -537,35 +537,35 @@ export class SharePartition implements LeaderListener {
   /** Undefined while the high watermark may be below that of the previous leader. */
   async #firstOffset(): Promise<Offset | undefined> {
     const { autoOffsetReset, isolationLevel } = this.#context.settingsOf(this.#groupId);
-    const { whole, settled } = this.leader;
-    if (autoOffsetReset === "earliest") return whole.logStartOffset;
+    const { unifiedLog, settled } = this.leader;
+    if (autoOffsetReset === "earliest") return unifiedLog.logStartOffset;
     if (!settled) return undefined;
     const endOffset = this.pages.endOffset(isolationLevel);
     if (autoOffsetReset === "latest") return endOffset;
     const sinceMs = Math.max(0, Math.floor((await this.#startTimeMs()) - autoOffsetReset));
-    return (await whole.offsetForTimestamp(sinceMs, endOffset))?.offset ?? endOffset;
+    return (await unifiedLog.offsetForTimestamp(sinceMs, endOffset))?.offset ?? endOffset;
   }
 
   /** An unconfirmed clock may be ahead and skip jobs, so it counts only up to the newest record. */
   async #startTimeMs(): Promise<number> {
     const { clock } = this.#context.ports;
     if (!clock.isUnconfirmed) return clock.wallMs();
-    const newest = await this.leader.whole.offsetOfMaxTimestamp(this.leader.highWatermark);
+    const newest = await this.leader.unifiedLog.offsetOfMaxTimestamp(this.leader.highWatermark);
     return Math.min(clock.wallMs(), newest?.timestamp ?? Infinity);
   }
 
   /** A queue whose position a failover has lost looks like a new one, and must not skip its jobs. */
   async #withCopiedJobs(offset: Offset | undefined): Promise<Offset | undefined> {
     const { logger } = this.#context.ports;
-    const { name, whole } = this.leader;
+    const { name, unifiedLog } = this.leader;
     const nowMs = await this.#startTimeMs();
     const start = failoverStart(mirrorOf(this.#context.image(), name.topicId), nowMs);
-    if (offset === undefined || start === undefined || offset <= whole.logStartOffset)
+    if (offset === undefined || start === undefined || offset <= unifiedLog.logStartOffset)
       return offset;
     const startOffset =
       start === "earliest"
-        ? whole.logStartOffset
-        : ((await whole.offsetForTimestamp(start, offset))?.offset ?? offset);
+        ? unifiedLog.logStartOffset
+        : ((await unifiedLog.offsetForTimestamp(start, offset))?.offset ?? offset);
     const fields = {
       groupId: this.#groupId,
       topic: name.topic,

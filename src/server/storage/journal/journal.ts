@@ -35,7 +35,7 @@ import { SpareFiles } from "./spare-files.ts";
 /** The journal's limit is divided into this many files. */
 const FILES_COUNT = 16;
 /** Above this share of its limit, the oldest files are emptied. The rest is for writes meanwhile. */
-const CROWDED_SHARE = 3 / 4;
+const NEARLY_FULL_SHARE = 3 / 4;
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** A file is emptied at this age, so that it does not keep deleted records for long. */
 const FILE_AGE_MS = 30 * 60_000;
@@ -90,8 +90,8 @@ interface Round {
 }
 
 export class Journal {
-  /** Called when a file has filled up and the journal is crowded. */
-  onCrowded: () => void = () => undefined;
+  /** Called when a file has filled up and the journal is nearly full. */
+  onNearlyFull: () => void = () => undefined;
   readonly #ports: Ports;
   readonly #options: JournalOptions;
   readonly #fileBytes: number;
@@ -99,8 +99,8 @@ export class Journal {
   /** What each replica's last reader got. Consumers at the end of a log all read the same batches. */
   readonly #copies = new Map<HeldBatches<FileUse>, Uint8Array>();
   #copiedBytes = 0;
-  /** See `JournalReader.doubted`. A replica stays here until its log has been verified. */
-  readonly #doubted: Set<string>;
+  /** See `JournalReader.mayHaveLostTail`. A replica stays here until its log has been verified. */
+  readonly #mayHaveLostTail: Set<string>;
   /** Oldest first. */
   readonly #files = new Set<FileUse>();
   readonly #spares: SpareFiles;
@@ -115,9 +115,9 @@ export class Journal {
   #sizeBytes = 0;
   #memoryBytes = 0;
 
-  private constructor(ports: Ports, options: JournalOptions, doubted: Set<string>) {
+  private constructor(ports: Ports, options: JournalOptions, mayHaveLostTail: Set<string>) {
     this.#ports = ports;
-    this.#doubted = doubted;
+    this.#mayHaveLostTail = mayHaveLostTail;
     this.#options = options;
     this.#maxBytes = options.maxBytes;
     this.#fileBytes = Math.min(FILE_BYTES_MAX, Math.ceil(options.maxBytes / FILES_COUNT));
@@ -134,7 +134,7 @@ export class Journal {
     known: StoredReplicas,
   ): Promise<Journal> {
     const reader = new JournalReader(ports, known);
-    const journal = new Journal(ports, options, reader.doubted);
+    const journal = new Journal(ports, options, reader.mayHaveLostTail);
     const suspect: FoundFile[] = [];
     for await (const file of reader.read(options.path)) {
       const { path, number, intact, entries } = file;
@@ -166,7 +166,7 @@ export class Journal {
    * the batches that continue them end.
    */
   provenEnd(replica: string, foundEnd: Offset): Offset {
-    return this.#doubted.has(replica) ? foundEnd + 1 : this.#endOf(replica);
+    return this.#mayHaveLostTail.has(replica) ? foundEnd + 1 : this.#endOf(replica);
   }
 
   /** The size of the frames in the journal's files. */
@@ -187,7 +187,7 @@ export class Journal {
   /** 0 until the oldest files must be emptied, and 1 when the journal is full. */
   get pressure(): number {
     const share = this.hasSpace ? this.#load() / this.#maxBytes : 1;
-    return Math.max(0, (share - CROWDED_SHARE) / (1 - CROWDED_SHARE));
+    return Math.max(0, (share - NEARLY_FULL_SHARE) / (1 - NEARLY_FULL_SHARE));
   }
 
   /** Replaces the limit that the journal was opened with. The size of its files stays the same. */
@@ -270,7 +270,7 @@ export class Journal {
 
   /** Forgets the replica's batches below `end`, which are fsynced in its segments or void. */
   release(replica: string, end: Offset = Number.POSITIVE_INFINITY): void {
-    if (end === Number.POSITIVE_INFINITY) this.#doubted.delete(replica);
+    if (end === Number.POSITIVE_INFINITY) this.#mayHaveLostTail.delete(replica);
     const held = this.#replicas.get(replica);
     if (held === undefined) return;
     this.#memoryBytes -= held.memoryBytes;
@@ -290,7 +290,7 @@ export class Journal {
 
   /**
    * Yields the replicas that should write their batches to their segments: those in the oldest
-   * files, for as long as the journal is crowded or those files are too old.
+   * files, for as long as the journal is nearly full or those files are too old.
    */
   *overdue(): Generator<string, void, undefined> {
     const isOld = ({ oldestMs }: FileUse): boolean => this.#isOld(oldestMs);
@@ -298,7 +298,7 @@ export class Journal {
       this.#endFile();
     }
     for (const use of [...this.#files]) {
-      if (!isOld(use) && !this.#isCrowded()) continue;
+      if (!isOld(use) && !this.#isNearlyFull()) continue;
       for (const replica of [...use.replicas]) if (use.replicas.has(replica)) yield replica;
     }
   }
@@ -312,7 +312,7 @@ export class Journal {
   }
 
   async #markLosses(reader: JournalReader, { states, marks }: StoredReplicas): Promise<void> {
-    for (const replica of reader.doubted) {
+    for (const replica of reader.mayHaveLostTail) {
       const end = Math.max(this.#endOf(replica), states.get(replica).head?.cleanEnd ?? 0);
       marks.expect(replica, end + 1);
     }
@@ -348,8 +348,8 @@ export class Journal {
     return Math.max(this.#sizeBytes, this.#memoryBytes);
   }
 
-  #isCrowded(): boolean {
-    return this.#load() > CROWDED_SHARE * this.#maxBytes;
+  #isNearlyFull(): boolean {
+    return this.#load() > NEARLY_FULL_SHARE * this.#maxBytes;
   }
 
   #isOld(writtenMs: number): boolean {
@@ -407,7 +407,7 @@ export class Journal {
     } finally {
       for (const { batch } of entries) this.#memoryBytes -= batch.bytes.length + ENTRY_BYTES;
     }
-    if (this.#isCrowded()) this.onCrowded();
+    if (this.#isNearlyFull()) this.onNearlyFull();
   }
 
   /** The part of the file's image for its next frame. */

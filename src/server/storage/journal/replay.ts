@@ -4,7 +4,7 @@
  * A frame is written only after the one before it was synced, and a failed write ends its file. Bad
  * bytes at the end of a file may therefore be a torn write that was never acknowledged, but bad bytes
  * before an intact frame were durable. Reading continues at that frame, and a replica that has a
- * later entry shows by a gap whether it lost one. For the other replicas, see `doubted`.
+ * later entry shows by a gap whether it lost one. For the other replicas, see `mayHaveLostTail`.
  */
 import { concatBytes } from "../../../core/base/bytes.ts";
 import type { Offset } from "../../../core/model/ids.ts";
@@ -39,7 +39,7 @@ export class JournalReader {
    * The replicas whose last entry may have been in a damaged frame, and whose durable mark may be too
    * old to show that. Complete once all files are read.
    */
-  readonly doubted = new Set<string>();
+  readonly mayHaveLostTail = new Set<string>();
   /** By replica: the end of its last entry, if the states cannot tell whether that entry counts. */
   readonly unaccountedEnds = new Map<string, Offset>();
   readonly #files: Ports["files"];
@@ -94,7 +94,7 @@ export class JournalReader {
       const next = findFrame(rest, this.#crc32c, generation, (first) => this.#isNew(first));
       if (next === undefined) break;
       for (const replica of this.#replicasIn(rest.subarray(0, next), generation))
-        this.doubted.add(replica);
+        this.mayHaveLostTail.add(replica);
       damagedBytes += next;
       rest = rest.subarray(next);
     }
@@ -126,10 +126,10 @@ export class JournalReader {
     const { replica, batch } = entry;
     this.#lastOffsets.set(replica, lastOffset(batch.header));
     this.unaccountedEnds.delete(replica);
-    if (this.doubted.size === 0) return;
-    this.doubted.delete(replica);
+    if (this.mayHaveLostTail.size === 0) return;
+    this.mayHaveLostTail.delete(replica);
     // All marks are written at once. If one covers this entry, all cover the frames before it.
-    if (this.isMarkedDurable(entry)) this.doubted.clear();
+    if (this.isMarkedDurable(entry)) this.mayHaveLostTail.clear();
   }
 
   /** The replicas that may have had an entry in these damaged bytes. */

@@ -67,7 +67,7 @@ export class LogMaintenance {
 
   start(): void {
     this.#tickTimer = this.#ports.timers.every(TICK_MS, () => this.#tick());
-    for (const { journal } of this.#directories) journal.onCrowded = () => this.#relieve();
+    for (const { journal } of this.#directories) journal.onNearlyFull = () => this.#relieve();
   }
 
   /** Starts no more work. `ticking`, `relieving` and the sweeper may still be in progress. */

@@ -95,7 +95,8 @@ export async function describeReplicas(
     }
   }
   const evidence = { marks, states, reader, journaled };
-  if (!hasDamagedFrames) for (const key of usersOfShortJournal(evidence)) reader?.doubted.add(key);
+  if (!hasDamagedFrames)
+    for (const key of usersOfShortJournal(evidence)) reader?.mayHaveLostTail.add(key);
   const found: ReplicaOnDisk[] = [];
   for (const directory of names) {
     const name = parseDirectoryName(directory);
@@ -174,7 +175,7 @@ function describe(
   if (marks !== undefined && states === undefined)
     stateDefect("the replica states in the directory broker are missing");
   if (marks?.damaged === true) stateDefect("the durable marks fail their CRC");
-  if (reader?.doubted.has(key) === true) {
+  if (reader?.mayHaveLostTail.has(key) === true) {
     const message =
       "a damaged or missing frame of the journal may have held the replica's last batches";
     defects.push({ kind: "lost-tail", offset: mark.end, message });

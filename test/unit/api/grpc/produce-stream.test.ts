@@ -4,7 +4,7 @@ import { runInNewContext } from "node:vm";
 import { describe, expect, test } from "vitest";
 import { ottla } from "../../../../src/gen/ottla.js";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
 } from "../../../../src/server/operations/produce/produce-api.ts";
 import {
@@ -55,7 +55,7 @@ function bufferBytes(): number {
 }
 
 function produceBroker() {
-  const asked: ProduceOne[] = [];
+  const asked: PartitionProduce[] = [];
   const answers: ((result: ProduceResult) => void)[] = [];
   const broker = fakeBroker({
     produce: (one) => {

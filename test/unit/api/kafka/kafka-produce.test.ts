@@ -6,7 +6,7 @@ import type { Requests } from "../../../../src/core/kafka-wire/messages.ts";
 import { ERRORS } from "../../../../src/core/model/errors.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
 } from "../../../../src/server/operations/produce/produce-api.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
@@ -22,7 +22,7 @@ async function produce(
   change: Partial<Requests["Produce"]> = {},
   count = 1,
 ) {
-  const produced: ProduceOne[] = [];
+  const produced: PartitionProduce[] = [];
   const offsets = { baseOffset: 0, logAppendTimeMs: -1, logStartOffset: 0 };
   const call = clientOf(HANDLERS, {
     image: () => ({ ...IMAGE, topics: new Map([[ID, TOPIC]]) }),

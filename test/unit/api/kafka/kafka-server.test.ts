@@ -18,7 +18,7 @@ import type {
 } from "../../../../src/server/operations/fetch/fetch-api.ts";
 import type { ListOffsetOne } from "../../../../src/server/operations/fetch/offsets-api.ts";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
 } from "../../../../src/server/operations/produce/produce-api.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
@@ -319,7 +319,7 @@ describe("DescribeTopicPartitions", () => {
 });
 
 describe("Produce", () => {
-  const produced: ProduceOne[] = [];
+  const produced: PartitionProduce[] = [];
   const good: ProduceResult = {
     error: undefined,
     baseOffset: 7,

@@ -410,7 +410,7 @@ describe("below min.insync.replicas", () => {
   function write(leader, end, nowMs) {
     leader.onAppend(end, nowMs);
     leader.onOwnDurable(end);
-    return leader.membersEnd;
+    return leader.isrEndOffset;
   }
 
   it("the members' end advances with the slowest member, and the high watermark stays", () => {
@@ -419,7 +419,7 @@ describe("below min.insync.replicas", () => {
     connect(leader, 3, 100);
     expect(write(leader, 200, 0)).toBe(100);
     report(leader, 3, 150, 1_000);
-    expect([leader.membersEnd, leader.highWatermark]).toEqual([150, highWatermark]);
+    expect([leader.isrEndOffset, leader.highWatermark]).toEqual([150, highWatermark]);
   });
 
   it("a follower joins only with the members' end, which waits for its last catch-up", () => {

@@ -18,7 +18,7 @@ import { StreamingFetch } from "../../../../src/server/operations/fetch/streamin
 import { Partitions } from "../../../../src/server/operations/partitions.ts";
 import { ProduceService } from "../../../../src/server/operations/produce/produce.ts";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
 } from "../../../../src/server/operations/produce/produce-api.ts";
 import { SchemaDemands } from "../../../../src/server/operations/produce/schema-demands.ts";
@@ -81,11 +81,11 @@ export class BrokerFixture {
     return sealedBatch(text, this.ports.codecs.crc32c, options);
   }
 
-  one(batch: Uint8Array, change: Partial<ProduceOne> = {}): ProduceOne {
+  one(batch: Uint8Array, change: Partial<PartitionProduce> = {}): PartitionProduce {
     return { topic: TOPIC, partition: 0, batch, acks: -1, timeoutMs: 1_000, ...change };
   }
 
-  produce(batch: Uint8Array, change: Partial<ProduceOne> = {}): Promise<ProduceResult> {
+  produce(batch: Uint8Array, change: Partial<PartitionProduce> = {}): Promise<ProduceResult> {
     const produced = this.producers.produce(this.one(batch, change));
     return this.cluster.member(1).memory.world.settle(produced);
   }

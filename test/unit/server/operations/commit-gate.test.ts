@@ -4,7 +4,7 @@ import { OVERLOAD } from "../../../../src/core/model/overload.ts";
 import { readBatchHeader } from "../../../../src/core/record/batch.ts";
 import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
 import { BatchValidator } from "../../../../src/server/operations/produce/batch-validator.ts";
-import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
+import type { PartitionProduce } from "../../../../src/server/operations/produce/produce-api.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
 import { image, partition } from "../replication/cluster-image.ts";
 
@@ -33,7 +33,7 @@ class Client {
     this.isMuted = isOn;
   }
 
-  send(count: number, change: Partial<ProduceOne> = {}): this {
+  send(count: number, change: Partial<PartitionProduce> = {}): this {
     for (let left = count; left > 0; left--) {
       const at = this.#sentCount++;
       const one = fixture.one(large.slice(), { sender: this, timeoutMs: 8_000, ...change });

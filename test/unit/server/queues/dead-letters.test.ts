@@ -21,7 +21,7 @@ test("a job whose letter is too large waits, unless the group copies no jobs", a
         name: { topic: "jobs", partition: 0 },
         highWatermark: 1,
         log: { read: async () => batches },
-        whole: { logStartOffset: 0, isRemote: () => false },
+        unifiedLog: { logStartOffset: 0, isRemote: () => false },
       },
       image: () => ({
         topicIds: new Map([["dead", "id"]]),

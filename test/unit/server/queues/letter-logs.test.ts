@@ -8,7 +8,7 @@ test.each([
 ])("a log from $start without a committed local record", async ({ downloads, start }) => {
   const name = { topic: "orders", topicId: "id", partition: 0 };
   const asked: number[] = [];
-  const whole = {
+  const unifiedLog = {
     logStartOffset: start,
     isRemote: (offset) => offset >= start && offset < 88,
     download: async (offset) => {
@@ -16,7 +16,7 @@ test.each([
       return { read: async () => [] };
     },
   };
-  const follower = { name, whole, log: { logStartOffset: 88 }, highWatermark: 88 };
+  const follower = { name, unifiedLog, log: { logStartOffset: 88 }, highWatermark: 88 };
   const logs = new LetterLogs({}, { get: () => ({ follower }) });
   expect(logs.hasLetter(name, 90, false)).toBeUndefined();
   await logs.read();

@@ -4,7 +4,7 @@ import { text, utf8 } from "../../../../src/core/base/bytes.ts";
 import { partitionOfDeduplication } from "../../../../src/core/model/deduplication.ts";
 import { partitionOfSchedule } from "../../../../src/core/model/schedules.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
-import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
+import type { PartitionProduce } from "../../../../src/server/operations/produce/produce-api.ts";
 import { Admission } from "../../../../src/server/schedules/admission.ts";
 import { IndexStore } from "../../../../src/server/schedules/index-store.ts";
 import { ScheduleIndex } from "../../../../src/server/schedules/schedule-index.ts";
@@ -24,7 +24,7 @@ function request(
   id: string,
   more: Record<string, string | undefined> = {},
   identity: object = {},
-): ProduceOne {
+): PartitionProduce {
   const given = {
     "schedule.topic": "mine",
     "deduplication.id": id,
@@ -41,7 +41,7 @@ function request(
   return { topic: "__scheduled", partition, batch, acks: -1, timeoutMs: 5_000 };
 }
 
-async function outcome(one: ProduceOne, user = "ann"): Promise<string> {
+async function outcome(one: PartitionProduce, user = "ann"): Promise<string> {
   const { duplicates, error } = await broker.settle(broker.as(user).produce(one));
   if (error !== undefined) return `${error.code}: ${error.message}`;
   return duplicates?.length === 1 ? "duplicate" : "stored";

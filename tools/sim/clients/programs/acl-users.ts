@@ -13,7 +13,7 @@ import type { AclBinding } from "../../../../src/core/security/acl/binding.ts";
 import type { CallerApi } from "../../../../src/server/access/caller-api.ts";
 import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
 import type { FetchStreamControl } from "../../../../src/server/operations/fetch/fetch-api.ts";
-import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
+import type { PartitionProduce } from "../../../../src/server/operations/produce/produce-api.ts";
 import type { SimBroker } from "../../../../src/simulation/cluster/sim-cluster.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
@@ -168,7 +168,7 @@ export class AclUsers {
   }
 
   /** For the invariants of all produce requests. */
-  #callOf({ node }: SimBroker, one: ProduceOne): ProduceCall {
+  #callOf({ node }: SimBroker, one: PartitionProduce): ProduceCall {
     const image = this.#cluster.imageOf(node.name) as MetadataImage;
     const where = { node: node.name, boot: node.incarnation?.boot ?? 0 };
     const key = keyByName(image, one.topic, one.partition);

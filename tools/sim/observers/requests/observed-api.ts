@@ -19,7 +19,7 @@ import type {
   StreamedPartition,
 } from "../../../../src/server/operations/fetch/fetch-api.ts";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
 } from "../../../../src/server/operations/produce/produce-api.ts";
 import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
@@ -205,7 +205,7 @@ function observedSession(
 }
 
 /** Clients may send anything. */
-function headerOf(batch: ProduceOne["batch"]): BatchHeader | undefined {
+function headerOf(batch: PartitionProduce["batch"]): BatchHeader | undefined {
   if (batch.length < BATCH_HEADER_BYTES || batch[MAGIC_AT] !== MAGIC_V2) return undefined;
   try {
     return readBatchHeader(batch);

@@ -137,26 +137,31 @@ async function read(
   const names = targets.map(({ topic, topicId }) =>
     version >= TOPIC_IDS ? broker.topicName(topicId) : topic,
   );
-  const ones: PartitionFetch[] = [];
+  const fetches: PartitionFetch[] = [];
   targets.forEach((target, index) => {
     const topic = names[index];
     if (topic === undefined) return;
     const { fetchOffset: offset, partitionMaxBytes: maxBytes } = target;
     const { partition, currentLeaderEpoch, lastFetchedEpoch } = target;
-    ones.push({ topic, partition, offset, currentLeaderEpoch, lastFetchedEpoch, maxBytes });
+    fetches.push({ topic, partition, offset, currentLeaderEpoch, lastFetchedEpoch, maxBytes });
   });
-  const results = await (ones.length <= TURN_COUNT ? fetchAtOnce : fetchInTurns)(context, ones, {
-    isolationLevel:
-      request.isolationLevel === READ_COMMITTED ? "read_committed" : "read_uncommitted",
-    minBytes: request.minBytes,
-    maxBytes: Math.min(request.maxBytes, server.config.fetchMaxBytes),
-    memory: server.answerMemory,
-    onLent: context.afterSent,
-    takesRanges: context.connection.stream.sendsFiles,
-    // An unknown topic id is reported without waiting.
-    maxWaitMs: ones.length < targets.length || isWasteful(request, targets) ? 0 : request.maxWaitMs,
-    clientRack: version >= KNOWS_NEAREST ? rackOf(request, ones) : undefined,
-  });
+  const results = await (fetches.length <= TURN_COUNT ? fetchAtOnce : fetchInTurns)(
+    context,
+    fetches,
+    {
+      isolationLevel:
+        request.isolationLevel === READ_COMMITTED ? "read_committed" : "read_uncommitted",
+      minBytes: request.minBytes,
+      maxBytes: Math.min(request.maxBytes, server.config.fetchMaxBytes),
+      memory: server.answerMemory,
+      onLent: context.afterSent,
+      takesRanges: context.connection.stream.sendsFiles,
+      // An unknown topic id is reported without waiting.
+      maxWaitMs:
+        fetches.length < targets.length || isWasteful(request, targets) ? 0 : request.maxWaitMs,
+      clientRack: version >= KNOWS_NEAREST ? rackOf(request, fetches) : undefined,
+    },
+  );
   let next = 0;
   return targets.map((target, index) => {
     if (names[index] === undefined) return failure(target, "UNKNOWN_TOPIC_ID");
@@ -183,10 +188,10 @@ const TURN_COUNT = 5_000;
 
 async function fetchAtOnce(
   { broker, connection, onWaiting }: RequestContext,
-  ones: readonly PartitionFetch[],
+  fetches: readonly PartitionFetch[],
   options: FetchOptions,
 ): Promise<readonly PartitionFetchResult[]> {
-  const pending = broker.fetchOnce(ones, options);
+  const pending = broker.fetchOnce(fetches, options);
   const forget = connection.whenClosed(() => pending.cancel());
   onWaiting();
   const results = await pending.done;
@@ -200,17 +205,17 @@ async function fetchAtOnce(
  */
 async function fetchInTurns(
   { broker, connection, onWaiting, ports }: RequestContext,
-  ones: readonly PartitionFetch[],
+  fetches: readonly PartitionFetch[],
   options: FetchOptions,
 ): Promise<readonly PartitionFetchResult[]> {
-  const turnsCount = Math.ceil(ones.length / TURN_COUNT);
+  const turnsCount = Math.ceil(fetches.length / TURN_COUNT);
   const maxBytes = Math.floor(options.maxBytes / turnsCount);
   // If all turns together have `minBytes`, at least one of them has its share.
   const minBytes = Math.ceil(options.minBytes / turnsCount);
   const pending: PendingFetch[] = [];
   for (let turn = 0; turn < turnsCount; turn++) {
     if (turn > 0) await ports.turns.next("large");
-    const piece = ones.slice(turn * TURN_COUNT, (turn + 1) * TURN_COUNT);
+    const piece = fetches.slice(turn * TURN_COUNT, (turn + 1) * TURN_COUNT);
     pending.push(broker.fetchOnce(piece, { ...options, minBytes, maxBytes }));
   }
   const cancel = (): void => {
@@ -234,9 +239,9 @@ async function fetchInTurns(
  */
 function rackOf(
   { rackId }: Request,
-  ones: readonly Pick<FetchTarget, "currentLeaderEpoch">[],
+  fetches: readonly Pick<FetchTarget, "currentLeaderEpoch">[],
 ): string {
-  return ones.every(({ currentLeaderEpoch }) => currentLeaderEpoch >= 0) ? rackId : "";
+  return fetches.every(({ currentLeaderEpoch }) => currentLeaderEpoch >= 0) ? rackId : "";
 }
 
 function failure(target: FetchTarget, code: ErrorCode): Served {

@@ -7,7 +7,7 @@ import { NONE } from "../../../../core/model/ids.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import { claimsTransaction } from "../../../../core/record/validate.ts";
 import type {
-  ProduceOne,
+  PartitionProduce,
   ProduceResult,
   ProduceTransaction,
 } from "../../../../server/operations/produce/produce-api.ts";
@@ -101,13 +101,16 @@ export const produce: Handler<"Produce"> = async (request, context) => {
   return undefined;
 };
 
-function submit(one: ProduceOne, { broker, ports }: RequestContext): Promise<ProduceResult> {
+function submit(
+  request: PartitionProduce,
+  { broker, ports }: RequestContext,
+): Promise<ProduceResult> {
   return broker
-    .produce(one)
+    .produce(request)
     .then((result) =>
       result.error === undefined
         ? result
-        : refusedBatchesOf(ports).settle(one, result, (again) => broker.produce(again)),
+        : refusedBatchesOf(ports).settle(request, result, (again) => broker.produce(again)),
     );
 }
 

@@ -32,17 +32,17 @@ function fetchRefusal(rights: Rights, topic: string, isMirror = false): ItemErro
 
 export const RECORD_RULES = {
   /** The broker is called in the same turn, so batches keep their order. */
-  produce({ broker, rights }, one) {
-    const { topic, transaction } = one;
+  produce({ broker, rights }, request) {
+    const { topic, transaction } = request;
     const error =
       (transaction &&
         rights.refusal("Produce", "write", "transactional-id", transaction.transactionalId)) ??
       rights.refusal("Produce", "write", "topic", topic);
     if (error === undefined && topic === SCHEDULED_TOPIC) {
       const writeRefusal = (target: string) => rights.refusal("Produce", "write", "topic", target);
-      return broker.produce({ ...one, writeRefusal });
+      return broker.produce({ ...request, writeRefusal });
     }
-    if (error === undefined) return broker.produce(one);
+    if (error === undefined) return broker.produce(request);
     const offsets = { baseOffset: NONE, logAppendTimeMs: NONE, logStartOffset: NONE };
     return Promise.resolve({ error, ...offsets, leader: undefined });
   },
@@ -55,25 +55,25 @@ export const RECORD_RULES = {
   },
 
   /** A waiting fetch ends when it loses a right, and returns nothing of that topic. */
-  fetchOnce({ broker, rights }, ones, options) {
+  fetchOnce({ broker, rights }, partitions, options) {
     const refusalOf = ({ topic }: PartitionFetch) => fetchRefusal(rights, topic, options.isMirror);
-    const { allowed, merge } = screen(ones, refusalOf);
-    const isRefused = allowed.length === 0 && ones.length > 0;
+    const { allowed, merge } = screen(partitions, refusalOf);
+    const isRefused = allowed.length === 0 && partitions.length > 0;
     const pending = broker.fetchOnce(allowed, isRefused ? { ...options, maxWaitMs: 0 } : options);
     const revoked = new Map<PartitionFetch, ItemError>();
     const unsubscribe = rights.onChanged(() => {
-      for (const one of allowed) {
-        const error = refusalOf(one);
-        if (error !== undefined) revoked.set(one, error);
+      for (const partition of allowed) {
+        const error = refusalOf(partition);
+        if (error !== undefined) revoked.set(partition, error);
       }
       if (revoked.size > 0) pending.cancel();
     });
     const done = pending.done.then((results) => {
       unsubscribe();
       if (revoked.size === 0) return merge(results, notFetched);
-      const kept = allowed.map((one, index) => {
-        const error = revoked.get(one);
-        return error ? notFetched(one, error) : (results[index] as PartitionFetchResult);
+      const kept = allowed.map((partition, index) => {
+        const error = revoked.get(partition);
+        return error ? notFetched(partition, error) : (results[index] as PartitionFetchResult);
       });
       return merge(kept, notFetched);
     });

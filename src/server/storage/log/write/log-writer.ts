@@ -94,7 +94,7 @@ export class LogWriter {
     this.#writtenEnd = end;
     this.#durableEndOffset = end;
     this.#lastAppendMs = context.ports.clock.monotonicMs();
-    this.#raiseMark();
+    this.#raiseDurableMark();
   }
 
   get flushedEnd(): Offset {
@@ -373,8 +373,8 @@ export class LogWriter {
     // Followers and consumers are about to read the uncommitted batches, so a few may stay in memory.
     const committedCount = held.countBelow(this.#state.savedHighWatermark);
     const count = 2 * committedCount > held.count ? committedCount : held.count;
-    const isWhole = count === held.count && this.#queue.isEmpty;
-    const checkpoint = mayClean && isWhole ? this.#state.takeCheckpoint() : undefined;
+    const storesAll = count === held.count && this.#queue.isEmpty;
+    const checkpoint = mayClean && storesAll ? this.#state.takeCheckpoint() : undefined;
     this.#storing = this.#writeToSegment(0, count)
       .then(async () => {
         if (checkpoint !== undefined && this.#health.isUsable) await this.#commitClean(checkpoint);
@@ -485,7 +485,7 @@ export class LogWriter {
     this.#state.cache.writtenUpTo(writtenEnd);
     if (synced) {
       this.#flushes.synced(writtenEnd);
-      this.#raiseMark();
+      this.#raiseDurableMark();
     }
     const durableEnd = isStrict(this.#state.config) ? this.flushedEnd : writtenEnd;
     if (durableEnd > this.#durableEndOffset) {
@@ -505,7 +505,7 @@ export class LogWriter {
   }
 
   /** A replica that lost its tail keeps the old mark until it has refetched past it. */
-  #raiseMark(): void {
+  #raiseDurableMark(): void {
     const { marks } = this.#context.directory;
     const end = this.flushedEnd;
     if (end === 0 || end < marks.get(this.#context.key).end) return;

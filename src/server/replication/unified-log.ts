@@ -19,7 +19,7 @@ export interface TieredRecords {
   readonly fetchMaxWaitMs: number;
 }
 
-export class WholeLog {
+export class UnifiedLog {
   readonly #log: PartitionLog;
   readonly #tier: TieredRecords;
 

@@ -5,6 +5,7 @@ import { topicByName } from "../../src/core/metadata/image.ts";
 import type { PartitionState } from "../../src/core/metadata/records.ts";
 import { planRecovery, type RecoveryPlan } from "../../src/server/recovery/recovery.ts";
 import { replaceStoredMetadata } from "../../src/server/recovery/stored-metadata.ts";
+import { clientWriter } from "../../tools/sim/clients/client-writer.ts";
 import { copyOnDisk } from "../../tools/support/copy-on-disk.ts";
 import { MemoryBrokers, type Settings } from "./memory-brokers.ts";
 import { makeBatch } from "./storage.ts";
@@ -60,7 +61,14 @@ export class LostMajority extends MemoryBrokers {
     const leader = await this.#leader(via, topic);
     for (let done = 0; done < count; done++) {
       const { bytes: batch } = makeBatch({ baseOffset: 0 });
-      const one = { topic, partition: 0, batch, acks: -1, timeoutMs: 5_000 } as const;
+      const one = {
+        topic,
+        partition: 0,
+        batch,
+        acks: -1,
+        timeoutMs: 5_000,
+        writer: clientWriter(),
+      } as const;
       expect((await this.world.settle(leader.produce(one))).error).toBeUndefined();
     }
     await this.world.runFor(1_500);

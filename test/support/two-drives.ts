@@ -1,6 +1,7 @@
 /** In-memory brokers with the log directories `/one` and `/two`, and one partition on all of them. */
 import { expect } from "vitest";
 import type { PartitionState } from "../../src/core/metadata/records.ts";
+import { clientWriter } from "../../tools/sim/clients/client-writer.ts";
 import { MemoryBrokers, type Settings } from "./memory-brokers.ts";
 import { makeBatch } from "./storage.ts";
 
@@ -43,7 +44,13 @@ export class TwoDrives extends MemoryBrokers {
     for (let done = 0; done < count; done++) {
       const leader = this.broker(this.state()?.leader ?? -1);
       const { bytes: batch } = makeBatch({ baseOffset: 0 });
-      const one = { ...PARTITION, batch, acks: -1, timeoutMs: 5_000 } as const;
+      const one = {
+        ...PARTITION,
+        batch,
+        acks: -1,
+        timeoutMs: 5_000,
+        writer: clientWriter(),
+      } as const;
       const { baseOffset, error } = await this.world.settle(leader.produce(one));
       expect([error, baseOffset]).toEqual([undefined, this.acknowledgedCount++]);
     }

@@ -21,7 +21,7 @@ import type { ByteStream } from "../../ports/byte-streams.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { AnswerReader } from "../../server/operations/answer-memory.ts";
-import type { ProduceSender } from "../../server/operations/produce/produce-api.ts";
+import type { ProduceSender } from "../../server/operations/produce/writer.ts";
 import { type FrameRefusal, FrameSplitter, type LoginFrames } from "./frames.ts";
 
 /** The outcome of a request. */

@@ -17,6 +17,7 @@ import type {
   PartitionProduce,
   ProduceResult,
 } from "../../server/operations/produce/produce-api.ts";
+import type { ClientWriter } from "../../server/operations/produce/writer.ts";
 
 /** Beyond this, the oldest refusal is forgotten. */
 const REMEMBERED_COUNT = 10_000;
@@ -43,9 +44,9 @@ class RefusedBatches {
 
   /** Takes the failure of a batch, and returns the result that its producer gets. */
   settle(
-    request: PartitionProduce,
+    request: PartitionProduce<ClientWriter>,
     failed: ProduceResult,
-    produce: (request: PartitionProduce) => Promise<ProduceResult>,
+    produce: (request: PartitionProduce<ClientWriter>) => Promise<ProduceResult>,
   ): ProduceResult | Promise<ProduceResult> {
     const header = headerOf(request.batch);
     if (header === undefined || header.producerId < 0 || failed.error === undefined) return failed;
@@ -67,7 +68,10 @@ class RefusedBatches {
     const refusal = code === "UNKNOWN_PRODUCER_ID" ? this.#refusals.get(key) : undefined;
     if (refusal === undefined || header.baseSequence <= refusal.lastSequence) return failed;
     if (header.baseSequence === refusal.lastSequence + 1) {
-      if (!refusal.mayBeSplit) return produce({ startsAnywhere: true, ...request });
+      if (!refusal.mayBeSplit) {
+        const writer: ClientWriter = { ...request.writer, kind: "kafka-client-after-refusal" };
+        return produce({ ...request, writer });
+      }
       refusal.mayBeSplit = false;
     }
     // The parts of a split batch and the batches in between come first.

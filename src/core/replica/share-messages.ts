@@ -13,7 +13,7 @@ export interface BrokerBatch {
   readonly topicId?: TopicId;
   readonly partition: PartitionIndex;
   readonly batch: Uint8Array;
-  /** See `PartitionProduce.isLetters`. */
+  /** The batch holds dead letters, and not scheduled records. */
   readonly isLetters?: boolean;
   /** The topic of the letters' jobs. */
   readonly source?: string;

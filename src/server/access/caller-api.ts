@@ -40,6 +40,8 @@ import type { ByteRateKey } from "../../core/security/quota/rates.ts";
 import { describeUsers, type UserDescription } from "../../core/security/scram-credential.ts";
 import { MutationQuota } from "../operations/admin/mutation-quota.ts";
 import type { Caller } from "../operations/caller.ts";
+import type { PartitionProduce } from "../operations/produce/produce-api.ts";
+import type { ClientWriter } from "../operations/produce/writer.ts";
 import type { BrokerHealth, ListenerApi } from "./broker-api.ts";
 import { declaring, forward } from "./forward.ts";
 import { type Audit, NO_AUDIT } from "./guard/audit.ts";
@@ -332,11 +334,9 @@ export class CallerApi extends declaring<Omit<Operations, Own>>() implements Ope
     return this.#quotas?.record(this.caller, key, extraBytes) ?? 0;
   }
 
-  produce(request: Args<"produce">[0]): Result<"produce"> {
+  produce(request: PartitionProduce<ClientWriter>): Result<"produce"> {
     this.#quotas?.record(this.caller, "producer_byte_rate", request.batch.length);
-    return this.#broker.produce(
-      request.caller === undefined ? { caller: this.caller, ...request } : request,
-    );
+    return this.#broker.produce(request);
   }
 
   /** Any client can claim this, so it grants no right. It keeps ordinary consumers off `__scheduled`. */

@@ -426,14 +426,14 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
   }
 
   produce(request: PartitionProduce): Promise<ProduceResult> {
-    return this.#produceService.whenOpen(request, (ready) => this.#produceNow(ready));
+    return this.#produceService.whenOpen(request, this.#produceNow);
   }
 
-  #produceNow(request: PartitionProduce): Promise<ProduceResult> {
+  readonly #produceNow = (request: PartitionProduce): Promise<ProduceResult> => {
     if (request.topic === SCHEMAS_TOPIC) return this.schemaLog.produce(request);
     if (request.topic === SCHEDULED_TOPIC) return this.#schedules.produce(request);
     return this.#produceService.produce(request);
-  }
+  };
 
   /** Undefined for an internal topic, whose owner decides what it accepts. */
   topicRules(topic: string): TopicRules | undefined {

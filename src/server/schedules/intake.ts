@@ -12,11 +12,8 @@ import { type Timing, unpack } from "../../core/schedule/records.ts";
 import { isConflictKey, isDuplicateKey } from "../../core/schedule/reservations.ts";
 import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type {
-  Admitted,
-  PartitionProduce,
-  ProduceResult,
-} from "../operations/produce/produce-api.ts";
+import type { PartitionProduce, ProduceResult } from "../operations/produce/produce-api.ts";
+import { type Admitted, clientOf, type IntakeWriter } from "../operations/produce/writer.ts";
 import { Admission, type AdmissionOptions } from "./admission.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { StoredState, type StoredStateOptions } from "./stored-state.ts";
@@ -92,7 +89,12 @@ export class Intake {
   async #resultOf(write: Write): Promise<ProduceResult> {
     const { leader, produce } = this.#options;
     const { request } = write;
-    const result = await produce({ admit: (batch) => this.#admit(write, batch), ...request });
+    const writer: IntakeWriter = {
+      kind: "schedule-intake",
+      origin: request.writer,
+      admit: (batch) => this.#admit(write, batch),
+    };
+    const result = await produce({ ...request, writer });
     this.writes.end(write.keys, leader.log.logEndOffset);
     if (result.error !== undefined) return result;
     try {
@@ -135,7 +137,7 @@ export class Intake {
   /** No other client's batch is appended between this call and the append of its result. */
   async #admit(write: Write, batch: Batch): Promise<Admitted> {
     const { barrier, demands, image, leader, topicConfig } = this.#options;
-    const { acks, caller, timeoutMs, writeRefusal } = write.request;
+    const { acks, timeoutMs, writer, writeRefusal } = write.request;
     const deadlineMs = write.arrivedMs + (acks === 0 ? UNACKNOWLEDGED_WAIT_MS : timeoutMs);
     const stored = this.#stored;
     checkAwaited(write);
@@ -146,7 +148,7 @@ export class Intake {
       replica: leader.name,
       firstSerial: leader.log.logEndOffset,
       barrier,
-      caller,
+      caller: clientOf(writer)?.caller,
       demands,
       image,
       now,

@@ -131,7 +131,11 @@ export class Schedules implements ScheduleApi {
     const leader = partitions.leader(SCHEDULED_TOPIC, request.partition);
     if (leader !== undefined) return this.#intakeOf(leader).produce(request);
     // Without a leader here, the batch is refused before its admission.
-    return produce({ admit: () => Promise.reject(new Error("not the leader")), ...request });
+    const admit = () => Promise.reject(new Error("not the leader"));
+    return produce({
+      ...request,
+      writer: { kind: "schedule-intake", origin: request.writer, admit },
+    });
   }
 
   async listSchedules(request: ListSchedules): Promise<ScheduleList> {

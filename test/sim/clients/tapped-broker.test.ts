@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { ListenerApi } from "../../../src/server/access/broker-api.ts";
+import { clientWriter } from "../../../tools/sim/clients/client-writer.ts";
 import { ExposedWatermarks, tappedBroker } from "../../../tools/sim/clients/tapped-broker.ts";
 import { bytesOf, type Fixture, play, TOPIC } from "../../../tools/sim/invariants/fixture.ts";
 import { InvariantHooks } from "../../../tools/sim/observers/observation.ts";
@@ -23,7 +24,14 @@ test("I3: a batch with an earlier batch's CRC is a retry only if it also has its
     for (const sequence of sequences) {
       const producer = { id: 7, epoch: 0, sequence };
       const batch = bytesOf({ base: 0, epoch: 0, producer }).fill(0, ...CRC_RANGE);
-      await broker.produce({ topic: TOPIC, partition: 0, acks: -1, timeoutMs: 1_000, batch });
+      await broker.produce({
+        topic: TOPIC,
+        partition: 0,
+        acks: -1,
+        timeoutMs: 1_000,
+        batch,
+        writer: clientWriter(),
+      });
     }
   };
   expect(await play(() => ({}), script([0, 0]))).toMatch(/^I3/);
@@ -54,7 +62,14 @@ test("a batch that waited for newer metadata is acknowledged in the topic that h
         shown: new ExposedWatermarks(),
       });
       const batch = bytesOf({ base: 0, epoch: 0 });
-      await broker.produce({ topic: TOPIC, partition: 0, acks: -1, timeoutMs: 1_000, batch });
+      await broker.produce({
+        topic: TOPIC,
+        partition: 0,
+        acks: -1,
+        timeoutMs: 1_000,
+        batch,
+        writer: clientWriter(),
+      });
     },
   );
   expect(keys).toEqual(["new-0"]);

@@ -62,7 +62,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "too-few-replicas-not-refused",
     file: "src/server/operations/produce/produce.ts",
-    find: "if (isUnderMinIsr) throw leader.log.diskFull ?? notEnoughReplicas(leader, request);",
+    find: "if (isUnderMinIsr) throw leader.log.diskFull ?? notEnoughReplicas(pending);",
     replace: "",
     scenario: "leader-without-followers",
     seeds: "cluster",
@@ -304,7 +304,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "sequence-not-checked",
     file: "src/server/operations/produce/produce.ts",
-    find: ": log.producers.check(batch.header, request.refuseForgotten);",
+    find: ': log.producers.check(batch.header, rule === "strict");',
     replace: ": undefined;",
     scenario: "idempotence",
     seeds: "cluster",

@@ -12,10 +12,8 @@ import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import { THROTTLE_CHECK_MS } from "../../../server/access/quota-meter.ts";
-import type {
-  ProduceResult,
-  ProduceSender,
-} from "../../../server/operations/produce/produce-api.ts";
+import type { ProduceResult } from "../../../server/operations/produce/produce-api.ts";
+import type { ClientWriter, ProduceSender } from "../../../server/operations/produce/writer.ts";
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
 import { errorMessage } from "../calls/status.ts";
@@ -45,6 +43,7 @@ class ProduceStream implements ProduceSender {
   readonly #broker: CallerApi;
   readonly #ports: Ports;
   readonly #stream: BidiStream<Request>;
+  readonly #writer: ClientWriter;
   readonly #inFlight = new Set<Promise<void>>();
   #waitingBytes = 0;
   #hasBackpressure = false;
@@ -56,6 +55,7 @@ class ProduceStream implements ProduceSender {
     this.#broker = broker;
     this.#ports = ports;
     this.#stream = stream;
+    this.#writer = { kind: "grpc-client", caller: broker.caller, sender: this };
   }
 
   onMessage(request: Request): void {
@@ -137,13 +137,13 @@ class ProduceStream implements ProduceSender {
       }
       const { transactionalId } = request;
       const produced = this.#broker.produce({
+        topic,
+        partition,
         batch,
         acks,
         timeoutMs: request.timeoutMs,
-        refuseForgotten: true,
-        sender: this,
-        ...about,
-        ...(transactionalId ? { transaction: { transactionalId, version: 2 } } : undefined),
+        transaction: transactionalId ? { transactionalId, version: 2 } : undefined,
+        writer: this.#writer,
       });
       return produced.then((result) => this.#result(about, result));
     } catch (thrown) {

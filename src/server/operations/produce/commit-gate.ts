@@ -13,6 +13,7 @@ import { OncePerTurn } from "../../concurrency/once-per-turn.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CommitQueue, type Queued } from "./commit-queue.ts";
 import type { PartitionProduce } from "./produce-api.ts";
+import { senderOf } from "./writer.ts";
 
 const stepBytes = OVERLOAD.steps.appendBytes;
 const { reviewMs } = OVERLOAD.waiting;
@@ -82,26 +83,21 @@ export class CommitGate {
     if (queue === undefined) proceed(false);
     else if (this.#ports.clock.monotonicMs() >= deadlineMs) proceed(true);
     else {
-      queue.add({
-        leader,
-        request,
-        deadlineMs,
-        proceed,
-        sender: request.sender,
-        bytes: request.batch.length,
-      });
+      const sender = senderOf(request.writer);
+      queue.add({ leader, request, deadlineMs, proceed, sender, bytes: request.batch.length });
       this.#holding.add(queue);
       this.#review ??= this.#ports.timers.after(reviewMs, () => this.#reviewWaiters());
     }
   }
 
   /** Counts the log's last batch until it is committed, whatever its producer waits for. */
-  onAppended(leader: LeaderReplica, { batch, sender }: PartitionProduce): void {
+  onAppended(leader: LeaderReplica, { batch, writer }: PartitionProduce): void {
     const { queue, uncommitted } = this.#partitionOf(leader);
     const endOffset = leader.log.logEndOffset;
     if (queue === undefined || endOffset <= leader.highWatermark) return;
     const { clock, turns } = this.#ports;
     const nowMs = clock.monotonicMs();
+    const sender = senderOf(writer);
     const entry = queue.window.add(batch.length, nowMs);
     // Senders within their share never wait, so they could use up every turn if their bytes counted.
     const isPaced = turns.pace.hasLightProducer(nowMs) && !queue.isWithinShare(sender, entry.bytes);
@@ -115,10 +111,10 @@ export class CommitGate {
 
   /** The queue in which the batch must wait, if any. */
   #obstacle(leader: LeaderReplica, request: PartitionProduce): Queue | undefined {
-    if (request.sender === undefined || leader.closed) return undefined;
+    const sender = senderOf(request.writer);
+    if (sender === undefined || leader.closed) return undefined;
     const { queue } = this.#partitionOf(leader);
-    if (queue === undefined || queue.isWithinShare(request.sender, request.batch.length))
-      return undefined;
+    if (queue === undefined || queue.isWithinShare(sender, request.batch.length)) return undefined;
     if (queue.isEmpty && !queue.window.isFull && this.#turnBytes < stepBytes) return undefined;
     return passesStall(queue, request, this.#ports.clock.monotonicMs()) ? undefined : queue;
   }

@@ -10,6 +10,7 @@ import { OVERLOAD } from "../../../core/model/overload.ts";
 import { Pool, type Pools } from "../../../core/model/pool.ts";
 import type { PartitionProduce } from "./produce-api.ts";
 import type { WaitingBatches } from "./waiting-batches.ts";
+import { senderOf } from "./writer.ts";
 
 /** In their order. A batch skips the waits that it does not need, and most need only the last. */
 export type BatchWait =
@@ -70,7 +71,7 @@ export class InFlightLimit {
    * client that waited for an acknowledgement knows that its batch may not have been written.
    */
   isExcess(request: PartitionProduce, reservedBytes: number): boolean {
-    if (request.sender?.closed !== true || request.acks === 0) return false;
+    if (senderOf(request.writer)?.closed !== true || request.acks === 0) return false;
     return !this.fits(request, request.batch.length - reservedBytes);
   }
 

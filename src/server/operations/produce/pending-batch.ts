@@ -14,6 +14,8 @@ export class PendingBatch implements AckWaiter {
   readonly result: Promise<ProduceResult>;
   /** As it is to be appended. Recompression changes its bytes, and `acks` may turn from 1 into -1. */
   request: PartitionProduce;
+  /** The client asked for acks=1, which this topic treats as acks=all. */
+  wasAcksOne = false;
   /** These three are set when the batch is in the log. */
   baseOffset: Offset = NONE;
   endOffset: Offset = NONE;

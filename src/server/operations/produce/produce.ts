@@ -3,7 +3,6 @@
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { isDistantProducerId } from "../../../core/metadata/decide/producer-ids.ts";
-import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset, type TopicPartition } from "../../../core/model/ids.ts";
 import { internalTopic } from "../../../core/model/internal-topics.ts";
@@ -33,16 +32,23 @@ import { BatchValidator } from "./batch-validator.ts";
 import { CommitGate } from "./commit-gate.ts";
 import { InFlightLimit } from "./in-flight-limit.ts";
 import { PendingBatch } from "./pending-batch.ts";
-import type {
-  Admitted,
-  PartitionProduce,
-  ProduceResult,
-  ProduceTransaction,
-} from "./produce-api.ts";
+import type { PartitionProduce, ProduceResult, ProduceTransaction } from "./produce-api.ts";
 import { Reservation } from "./reservation.ts";
 import { retryRefusal, reusedSequence } from "./retry-check.ts";
 import type { SchemaDemands } from "./schema-demands.ts";
 import { WaitingBatches } from "./waiting-batches.ts";
+import {
+  type Admitted,
+  checkedCallerOf,
+  mayReuseSequences,
+  mayWriteTo,
+  mustSendKeys,
+  obeysMaxDecompressedBytes,
+  obeysMaxMessageBytes,
+  type SequenceRule,
+  sequenceRuleOf,
+  type Writer,
+} from "./writer.ts";
 
 export interface ProduceServiceOptions {
   readonly partitions: Partitions;
@@ -143,12 +149,9 @@ export class ProduceService {
   /** Never rejects. */
   produce(request: PartitionProduce): Promise<ProduceResult> {
     const startedMs = this.#ports.clock.monotonicMs();
-    const internal = internalTopic(request.topic);
-    const isRefused = internal
-      ? request.admit === undefined
-      : !request.isLetters && isDefaultLetterTopic(request.topic);
-    if (isRefused) {
-      const message = `topic ${request.topic} is internal: only ${internal?.owner ?? "its queue"} writes to it`;
+    if (!mayWriteTo(request.writer, request.topic)) {
+      const owner = internalTopic(request.topic)?.owner ?? "its queue";
+      const message = `topic ${request.topic} is internal: only ${owner} writes to it`;
       const error = new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
       return Promise.resolve(this.#refuse(request, error, NONE));
     }
@@ -167,7 +170,8 @@ export class ProduceService {
     const pending = new PendingBatch(leader, request, reservation, startedMs, this.#onSettled);
     const level = this.#partitions.metadataVersion;
     if (request.acks === 1 && isAcksOneAll(leader.config.leaderAcksEnable, level)) {
-      pending.request = { ...request, acks: -1, wasAcksOne: true };
+      pending.request = { ...request, acks: -1 };
+      pending.wasAcksOne = true;
     }
     try {
       this.#receive(pending);
@@ -240,13 +244,14 @@ export class ProduceService {
       this.#waiting.hasEarlier(leader, request) ||
       !this.#gate.admits(leader, request);
     const verdict = this.#validateWithSchemas(pending, batch, rules);
-    if (request.admit === undefined && !mustWait && !(verdict instanceof Promise)) {
+    if (request.writer.kind !== "schedule-intake" && !mustWait && !(verdict instanceof Promise)) {
       this.#appendIfValid(pending, batch, verdict);
     } else this.#appendLater(pending, batch, verdict);
   }
 
   #rulesFor(leader: LeaderReplica, request: PartitionProduce): ProduceRules {
     const { config } = leader;
+    const { writer } = request;
     // A batch in the log was within the limit when it was written. If its retry were refused
     // because `max.message.bytes` is lower now, the producer would split it, and the halves would
     // be written as duplicates.
@@ -255,37 +260,29 @@ export class ProduceService {
     return {
       crc32c: this.#ports.codecs.crc32c,
       allowsTransaction: request.transaction !== undefined && this.#permits !== undefined,
-      keysRequired: keysRequired && request.admit === undefined,
-      maxMessageBytes: request.isLetters
-        ? LIMITS.letterBatchBytes
-        : Math.min(allowedBytes, LIMITS.batchBytes),
-      maxDecompressedBytes:
-        request.isLetters || request.admit !== undefined
-          ? undefined
-          : Math.min(
-              config.maxDecompressedMessageBytes ?? Infinity,
-              LIMITS.decompressedRecordBytes,
-            ),
-      refusesDeduplication: request.caller !== undefined && request.admit === undefined,
+      keysRequired: keysRequired && mustSendKeys(writer),
+      maxMessageBytes: obeysMaxMessageBytes(writer)
+        ? Math.min(allowedBytes, LIMITS.batchBytes)
+        : LIMITS.letterBatchBytes,
+      maxDecompressedBytes: obeysMaxDecompressedBytes(writer)
+        ? Math.min(config.maxDecompressedMessageBytes ?? Infinity, LIMITS.decompressedRecordBytes)
+        : undefined,
+      refusesDeduplication: checkedCallerOf(writer) !== undefined,
       minTimestamp,
       maxTimestamp,
     };
   }
 
-  /**
-   * Neither throws nor rejects. The batches that brokers write are exempt: a scheduled record was checked
-   * on its arrival, and a dead letter may be dead because of its schema.
-   */
+  /** Neither throws nor rejects. */
   #validateWithSchemas(
     { leader, request }: PendingBatch,
     batch: Batch,
     rules: ProduceRules,
   ): Verdict | Promise<Verdict> {
-    const { admit, caller, topic } = request;
+    const { topic, writer } = request;
+    const caller = checkedCallerOf(writer);
     const demand = leader.config.schemaDemand;
-    if (demand === undefined || caller === undefined || admit !== undefined) {
-      return this.#validate(leader, batch, rules);
-    }
+    if (demand === undefined || caller === undefined) return this.#validate(leader, batch, rules);
     const verdict = this.#demands.check({ topic, demand, caller }, (schemas) =>
       this.#validate(leader, batch, { schemas, ...rules }),
     );
@@ -304,6 +301,7 @@ export class ProduceService {
 
   #appendLater(pending: PendingBatch, sent: Batch, verdict: Verdict | Promise<Verdict>): void {
     const { leader, request, reservation } = pending;
+    const { writer } = request;
     reservation.waitFor("order");
     const counted = Promise.resolve(verdict).then((valid) => this.#recount(pending, valid));
     const arrivalOffset = leader.log.logEndOffset;
@@ -311,8 +309,8 @@ export class ProduceService {
       reservation.waitFor("validation");
       let valid = await counted;
       let admitted: Admitted | undefined;
-      if (request.admit !== undefined && !(valid instanceof OttlaError) && !leader.closed) {
-        const outcome = await request.admit(valid).catch(toOttlaError);
+      if (writer.kind === "schedule-intake" && !(valid instanceof OttlaError) && !leader.closed) {
+        const outcome = await writer.admit(valid).catch(toOttlaError);
         if (!(outcome instanceof OttlaError)) admitted = outcome;
         valid = outcome instanceof OttlaError ? outcome : this.#recount(pending, outcome.batch);
         if (admitted?.mustCommit && request.acks === 1)
@@ -372,33 +370,32 @@ export class ProduceService {
     this.#acknowledgeDuplicate(pending, sent, duplicate);
   }
 
-  /** Such a producer continues its sequence, as on Kafka. The SDK takes a new id instead. */
-  #isOfAnotherCluster({ refuseForgotten }: PartitionProduce, { header }: Batch): boolean {
-    if (refuseForgotten === true || header.producerId < 0) return false;
+  /**
+   * Such a producer continues its sequence, as on Kafka. kafkajs would otherwise fail every send after
+   * a wipe, a restore or a failover. The SDK takes a new id instead.
+   */
+  #isOfAnotherCluster(writer: Writer, { header }: Batch): boolean {
+    if (header.producerId < 0 || sequenceRuleOf(writer) === "strict") return false;
     return isDistantProducerId(header.producerId, this.#nextProducerId?.() ?? header.producerId);
   }
 
   #append(pending: PendingBatch, batch: Batch): void {
     const { leader, request, reservation } = pending;
     const { config } = leader;
-    const { acks, topic } = request;
+    const { acks, topic, writer } = request;
     const isUnderMinIsr = acks === -1 && leader.underMinIsr;
     if (!isUnderMinIsr)
       leader.log.producers.admit(batch.header.producerId, this.#ports.clock.wallMs());
-    const checked = this.#isOfAnotherCluster(request, batch)
-      ? { ...request, startsAnywhere: true }
-      : request;
-    const duplicate = (isUnderMinIsr ? duplicateUnderMinIsr : checkSequence)(
-      leader,
-      checked,
-      batch,
-    );
+    const rule = this.#isOfAnotherCluster(writer, batch) ? "any-start" : sequenceRuleOf(writer);
+    const duplicate = isUnderMinIsr
+      ? duplicateUnderMinIsr(pending, batch, rule)
+      : checkSequence(pending, batch, rule);
     if (duplicate !== undefined) {
       this.#acknowledgeDuplicate(pending, batch, duplicate);
       return;
     }
     // If the brokers' disks fill together, that is why the followers have left the ISR.
-    if (isUnderMinIsr) throw leader.log.diskFull ?? notEnoughReplicas(leader, request);
+    if (isUnderMinIsr) throw leader.log.diskFull ?? notEnoughReplicas(pending);
     if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
     if (this.#inFlight.isExcess(request, reservation.bytes) && !startsSequence(leader, request))
       throw this.#inFlight.refusal();
@@ -426,9 +423,9 @@ export class ProduceService {
     const written = stamps ? leader.log.producers.get(batch.header.producerId)?.batches : undefined;
     const first = written?.find((each) => each.baseOffset === baseOffset);
     // A batch before the last five cannot be compared, and this producer's sequence has just been upset.
-    if (baseOffset < 0 && this.#isOfAnotherCluster(request, batch)) throw reusedSequence(batch);
-    // The SDK reuses no sequence, and an admitted batch is not stored as it was sent.
-    if (baseOffset >= 0 && request.refuseForgotten !== true && request.admit === undefined) {
+    if (baseOffset < 0 && this.#isOfAnotherCluster(request.writer, batch))
+      throw reusedSequence(batch);
+    if (baseOffset >= 0 && mayReuseSequences(request.writer)) {
       const leftMs = pending.deadlineMs - this.#ports.clock.monotonicMs();
       const compared = retryRefusal(this.#ports, leader.log, { baseOffset, sent: batch, leftMs });
       pending.reviewAnswer(async (answer) => {
@@ -543,15 +540,15 @@ function transactionOf({ transaction }: PartitionProduce): ProduceTransaction {
 
 /** Returns the earlier batch that this one repeats, if any. */
 function checkSequence(
-  { log }: LeaderReplica,
-  request: PartitionProduce,
+  { leader: { log }, request }: PendingBatch,
   batch: Batch,
+  rule: SequenceRule,
 ): DuplicateBatch | undefined {
-  const mayStart = request.startsAnywhere === true && !isTransactional(batch.header);
+  const mayStart = rule === "any-start" && !isTransactional(batch.header);
   if (mayStart && log.producers.get(batch.header.producerId) === undefined) return undefined;
   return isTransactional(batch.header)
     ? log.producers.checkTransactional(batch.header, transactionOf(request).version)
-    : log.producers.check(batch.header, request.refuseForgotten);
+    : log.producers.check(batch.header, rule === "strict");
 }
 
 /**
@@ -559,12 +556,11 @@ function checkSequence(
  * it, the next batch would overtake it or get UNKNOWN_PRODUCER_ID, and either can be fatal to the client.
  * The same holds for the first batch after its state has expired.
  */
-function startsSequence(
-  { log }: LeaderReplica,
-  { batch, refuseForgotten }: PartitionProduce,
-): boolean {
+function startsSequence({ log }: LeaderReplica, { batch, writer }: PartitionProduce): boolean {
   const { producerId } = readBatchHeader(batch);
-  return producerId >= 0 && refuseForgotten !== true && !log.producers.isCurrent(producerId);
+  return (
+    producerId >= 0 && sequenceRuleOf(writer) !== "strict" && !log.producers.isCurrent(producerId)
+  );
 }
 
 function saturated({ partition, timeoutMs, topic }: PartitionProduce): OttlaError {
@@ -591,12 +587,12 @@ function leadershipChanged(): OttlaError {
  * OUT_OF_ORDER for a second in-flight batch would make the producer give up instead of retrying.
  */
 function duplicateUnderMinIsr(
-  leader: LeaderReplica,
-  request: PartitionProduce,
+  pending: PendingBatch,
   batch: Batch,
+  rule: SequenceRule,
 ): DuplicateBatch | undefined {
   try {
-    return checkSequence(leader, { ...request, refuseForgotten: false }, batch);
+    return checkSequence(pending, batch, rule === "strict" ? "lenient" : rule);
   } catch (thrown) {
     const { code } = toOttlaError(thrown);
     if (code === "OUT_OF_ORDER_SEQUENCE_NUMBER" || code === "UNKNOWN_PRODUCER_ID") return undefined;
@@ -604,10 +600,9 @@ function duplicateUnderMinIsr(
   }
 }
 
-function notEnoughReplicas({ isr, config }: LeaderReplica, request: PartitionProduce): OttlaError {
-  const hint = request.wasAcksOne
-    ? `; acks=1 needs them too, unless ${LEADER_ACKS_ENABLE}=true`
-    : "";
+function notEnoughReplicas({ leader, request, wasAcksOne }: PendingBatch): OttlaError {
+  const { config, isr } = leader;
+  const hint = wasAcksOne ? `; acks=1 needs them too, unless ${LEADER_ACKS_ENABLE}=true` : "";
   return new OttlaError(
     "NOT_ENOUGH_REPLICAS",
     `${request.topic}-${request.partition} has ${isr.length} in-sync replicas, min.insync.replicas is ${config.minInsyncReplicas}${hint}`,

@@ -7,7 +7,8 @@ import { OVERLOAD } from "../../../core/model/overload.ts";
 import { Pool, type Pools } from "../../../core/model/pool.ts";
 import { readBatchHeader } from "../../../core/record/batch.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
-import type { PartitionProduce, ProduceSender } from "./produce-api.ts";
+import type { PartitionProduce } from "./produce-api.ts";
+import { clientOf, orderKeyOf, type ProduceSender, senderOf } from "./writer.ts";
 
 interface LastBatch {
   readonly request: PartitionProduce;
@@ -16,7 +17,7 @@ interface LastBatch {
 }
 
 export class WaitingBatches {
-  /** For each partition and order. */
+  /** For each partition and order key. */
   readonly #last = new Map<LeaderReplica, Map<unknown, LastBatch>>();
   readonly #bytes = new Map<ProduceSender, number>();
   readonly #pool: Pool;
@@ -43,7 +44,7 @@ export class WaitingBatches {
     request: PartitionProduce,
     work: () => Promise<Result>,
   ): Promise<Result> {
-    const order = orderOf(request);
+    const order = orderKeyOf(request.writer);
     const orders = this.#last.get(leader) ?? new Map<unknown, LastBatch>();
     const result = Promise.all(earlierThan(request, orders)).then(work);
     const leave = (): void => {
@@ -57,7 +58,8 @@ export class WaitingBatches {
     return result;
   }
 
-  #count({ sender }: PartitionProduce, addedBytes: number): void {
+  #count({ writer }: PartitionProduce, addedBytes: number): void {
+    const sender = senderOf(writer);
     if (sender === undefined) return;
     const bytes = (this.#bytes.get(sender) ?? 0) + addedBytes;
     if (bytes === 0) this.#bytes.delete(sender);
@@ -77,18 +79,14 @@ function earlierThan(
   request: PartitionProduce,
   orders: ReadonlyMap<unknown, LastBatch>,
 ): Promise<void>[] {
-  const own = orders.get(orderOf(request));
+  const own = orders.get(orderKeyOf(request.writer));
   const earlier = own === undefined ? [] : [own.done];
-  if (request.caller === undefined || readBatchHeader(request.batch).producerId >= 0)
-    return earlier;
-  for (const { request: other, done } of orders.values()) {
-    if (other.sender?.closed && other.caller?.clientId === request.caller.clientId)
-      earlier.push(done);
+  const client = clientOf(request.writer);
+  if (client === undefined || readBatchHeader(request.batch).producerId >= 0) return earlier;
+  for (const last of orders.values()) {
+    const other = clientOf(last.request.writer);
+    if (other?.sender.closed && other.caller.clientId === client.caller.clientId)
+      earlier.push(last.done);
   }
   return earlier;
-}
-
-/** `admit` decides by all earlier batches of the partition, so those batches share one order. */
-function orderOf({ admit, sender }: PartitionProduce): unknown {
-  return admit === undefined ? sender : undefined;
 }

@@ -28,6 +28,7 @@ import type { ShareGroupCoordinator } from "../../coordinator/groups/share-group
 import { CallChannel, type Peers } from "../../links/call-channel.ts";
 import { MessageBatch } from "../../links/message-batch.ts";
 import type { PartitionProduce, ProduceResult } from "../../operations/produce/produce-api.ts";
+import { DEAD_LETTERS, SCHEDULED_DELIVERY } from "../../operations/produce/writer.ts";
 import type { LetterTopics } from "./letter-topics.ts";
 import { bytesOf, MESSAGE_BYTES } from "./message-size.ts";
 import type { ShareStore } from "./share-store.ts";
@@ -137,9 +138,9 @@ export class ShareLinks implements ShareStore {
       topic,
       partition,
       batch,
-      isLetters,
       acks: -1,
       timeoutMs: PRODUCE_TIMEOUT_MS,
+      writer: isLetters ? DEAD_LETTERS : SCHEDULED_DELIVERY,
     } as const;
     return { error: (await produce(request)).error, stateEpoch: NONE, state: NO_SHARE_STATE };
   }

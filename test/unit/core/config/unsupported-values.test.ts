@@ -6,6 +6,7 @@ import { effectiveTopicConfig } from "../../../../src/core/config/values.ts";
 import { configWarnings, valueWarnings } from "../../../../src/core/config/warnings.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import { topicDefaults } from "../../../../src/core/tier/inherited-settings.ts";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { MemoryBrokers } from "../../../support/memory-brokers.ts";
 import { sealedBatch } from "../../server/replication/cluster-image.ts";
 
@@ -60,7 +61,14 @@ test("a topic keeps a larger max.message.bytes, and refuses only a batch above t
   const { clock, codecs } = cluster.machine(1).ports;
   const produce = (bytes: number) => {
     const batch = sealedBatch("x".repeat(bytes), codecs.crc32c, { timestamp: clock.wallMs() });
-    const one = { topic: "t", partition: 0, batch, acks: -1, timeoutMs: 30_000 };
+    const one = {
+      topic: "t",
+      partition: 0,
+      batch,
+      acks: -1,
+      timeoutMs: 30_000,
+      writer: clientWriter(),
+    };
     return cluster.world.settle(broker.produce(one));
   };
   expect((await produce(LIMITS.batchBytes - 100)).error).toBeUndefined();

@@ -22,6 +22,7 @@ import type {
   ProduceResult,
 } from "../../../../src/server/operations/produce/produce-api.ts";
 import { SchemaDemands } from "../../../../src/server/operations/produce/schema-demands.ts";
+import { SCHEDULED_DELIVERY } from "../../../../src/server/operations/produce/writer.ts";
 import { Traffic } from "../../../../src/server/operations/traffic.ts";
 import { type BatchOptions, sealedBatch, TOPIC } from "../replication/cluster-image.ts";
 import { ReplicaCluster } from "../replication/replica-cluster.ts";
@@ -81,8 +82,10 @@ export class BrokerFixture {
     return sealedBatch(text, this.ports.codecs.crc32c, options);
   }
 
+  /** By default the batch is a broker's, which never waits for the commit window. */
   one(batch: Uint8Array, change: Partial<PartitionProduce> = {}): PartitionProduce {
-    return { topic: TOPIC, partition: 0, batch, acks: -1, timeoutMs: 1_000, ...change };
+    const writer = SCHEDULED_DELIVERY;
+    return { topic: TOPIC, partition: 0, batch, acks: -1, timeoutMs: 1_000, writer, ...change };
   }
 
   produce(batch: Uint8Array, change: Partial<PartitionProduce> = {}): Promise<ProduceResult> {

@@ -1,5 +1,6 @@
 // Another program takes all free space on every broker.
 import { expect, test } from "vitest";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { makeBatch } from "../../../support/storage.ts";
 import { PARTITION, TwoDrives } from "../../../support/two-drives.ts";
 
@@ -7,7 +8,7 @@ const IDS = [1, 2, 3];
 
 async function refusal(cluster: TwoDrives) {
   const { bytes: batch } = makeBatch({ baseOffset: 0 });
-  const one = { ...PARTITION, batch, acks: -1, timeoutMs: 1_000 } as const;
+  const one = { ...PARTITION, batch, acks: -1, timeoutMs: 1_000, writer: clientWriter() } as const;
   const leader = cluster.broker(cluster.state()?.leader ?? -1);
   return (await cluster.world.settle(leader.produce(one))).error;
 }

@@ -5,6 +5,7 @@ import { readBatchHeader } from "../../../../src/core/record/batch.ts";
 import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
 import { BatchValidator } from "../../../../src/server/operations/produce/batch-validator.ts";
 import type { PartitionProduce } from "../../../../src/server/operations/produce/produce-api.ts";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
 import { image, partition } from "../replication/cluster-image.ts";
 
@@ -33,10 +34,11 @@ class Client {
     this.isMuted = isOn;
   }
 
-  send(count: number, change: Partial<PartitionProduce> = {}): this {
+  send(count: number, change: Partial<PartitionProduce> = {}, clientId = ""): this {
+    const writer = clientWriter({ caller: anonymousCaller("", "", clientId), sender: this });
     for (let left = count; left > 0; left--) {
       const at = this.#sentCount++;
-      const one = fixture.one(large.slice(), { sender: this, timeoutMs: 8_000, ...change });
+      const one = fixture.one(large.slice(), { writer, timeoutMs: 8_000, ...change });
       void fixture.producers.produce(one).then(({ baseOffset, error }) => {
         this.results[at] = error?.code ?? baseOffset;
       });
@@ -153,15 +155,14 @@ test("so is the next batch of an expired producer, whose sequence may skip", asy
 });
 
 test("a client that reconnects does not overtake the batch of its closed connection", async () => {
-  const small = (clientId: string) =>
-    ({ acks: 1, batch: fixture.batch("a"), caller: anonymousCaller("", "", clientId) }) as const;
+  const small = () => ({ acks: 1, batch: fixture.batch("a") }) as const;
   const old = new Client().send(FULL, { acks: 1 });
   await old.answers();
-  old.send(1, small("app"));
+  old.send(1, small(), "app");
   await appendedCount();
   old.closed = true;
-  const reconnected = new Client().send(1, small("app")).send(1, small("app"));
-  const other = new Client().send(1, small("other"));
+  const reconnected = new Client().send(1, small(), "app").send(1, small(), "app");
+  const other = new Client().send(1, small(), "other");
   await other.answers();
   recover();
   const offsets = [other.results[0], (await old.answers())[FULL], ...(await reconnected.answers())];

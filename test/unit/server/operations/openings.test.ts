@@ -1,6 +1,7 @@
 /** Requests for a partition that this broker is opening, or does not know yet that it leads. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { OttlaError } from "../../../../src/core/model/errors.ts";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { MemoryBrokers } from "../../../support/memory-brokers.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
 import { ShareFixture } from "../queues/share-fixture.ts";
@@ -178,7 +179,14 @@ test("a broker serves every request that arrives before the partition's metadata
   const one = { topic: "t", partition: 0, currentLeaderEpoch: -1 };
   const results = await cluster.world.settle(
     Promise.all([
-      broker.produce({ topic: "t", partition: 0, batch, acks: -1, timeoutMs: 5_000 }),
+      broker.produce({
+        topic: "t",
+        partition: 0,
+        batch,
+        acks: -1,
+        timeoutMs: 5_000,
+        writer: clientWriter(),
+      }),
       broker.fetchOnce([{ ...fetchOf(0), ...one }], { minBytes: 1, maxBytes: 1e6, maxWaitMs: 0 })
         .done,
       broker.listOffsets([{ ...one, timestamp: -1 }]),

@@ -15,7 +15,9 @@ import type { LogRecord, Version } from "../../../../src/core/registry/types.ts"
 import { parseSchema } from "../../../../src/schema/formats.ts";
 import { frame, frameInHeader, writeMessageIndexes } from "../../../../src/schema/framing.ts";
 import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
+import { DEAD_LETTERS } from "../../../../src/server/operations/produce/writer.ts";
 import { compressed } from "../../../../src/simulation/world/sim-codecs.ts";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
 import { image, partition, TOPIC } from "../replication/cluster-image.ts";
 
@@ -74,7 +76,8 @@ async function start(log: LogRecord[], config: Partial<TopicConfig> = {}) {
       ...{ producerId: -1, producerEpoch: -1, baseSequence: -1 },
     });
   };
-  const produce = (records: Records) => fixture.produce(batchOf(records), { caller });
+  const produce = (records: Records) =>
+    fixture.produce(batchOf(records), { writer: clientWriter({ caller }) });
   const refused = async (records: Records) => {
     const { error, recordErrors = [] } = await produce(records);
     expect(error?.code).toBe(recordErrors.length === 0 ? undefined : "INVALID_RECORD");
@@ -180,14 +183,17 @@ describe("which records pass", () => {
   test("a compressed batch is checked although the broker trusts its producer", async () => {
     const log = [version(SUBJECT, 1)];
     const { batchOf, fixture } = await start(log, { validateCompressedBatches: false });
-    const produce = (id: number) => fixture.produce(batchOf([withId(id)], true), { caller });
+    const produce = (id: number) =>
+      fixture.produce(batchOf([withId(id)], true), { writer: clientWriter({ caller }) });
     expect((await produce(1)).error).toBeUndefined();
     expect((await produce(2)).error?.code).toBe("INVALID_RECORD");
   });
 
   test("the batches that brokers write are exempt", async () => {
     const { batchOf, fixture } = await start([]);
-    const letters = await fixture.produce(batchOf([{ value: utf8("{oops") }]), { isLetters: true });
+    const letters = await fixture.produce(batchOf([{ value: utf8("{oops") }]), {
+      writer: DEAD_LETTERS,
+    });
     expect(letters.error).toBeUndefined();
   });
 });
@@ -205,7 +211,9 @@ describe("reads of the registry", () => {
   test("a read that began before a batch arrived does not decide about it", async () => {
     const log: LogRecord[] = [];
     const { batchOf, fixture, produce } = await start(log);
-    const early = fixture.producers.produce(fixture.one(batchOf([withId(1)]), { caller }));
+    const early = fixture.producers.produce(
+      fixture.one(batchOf([withId(1)]), { writer: clientWriter({ caller }) }),
+    );
     await fixture.cluster.run(1);
     log.push(version(SUBJECT, 1));
     expect((await produce([withId(1)])).error).toBeUndefined();
@@ -217,7 +225,9 @@ describe("reads of the registry", () => {
     const codes: unknown[] = [];
     for (let id = 1; id <= 500; id++) {
       void fixture.producers
-        .produce(fixture.one(batchOf([withId(id), withId(-id)]), { caller }))
+        .produce(
+          fixture.one(batchOf([withId(id), withId(-id)]), { writer: clientWriter({ caller }) }),
+        )
         .then(({ error }) => codes.push(error?.code));
     }
     await fixture.cluster.until(() => codes.length === 500);

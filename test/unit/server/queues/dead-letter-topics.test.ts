@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { makeBatch } from "../../../support/storage.ts";
 import { GuardedBroker } from "../access/guard/guard-fixture.ts";
 
@@ -10,7 +11,14 @@ test("a dead-letter topic is auto-created for a waiting letter, if it has the pr
   const root = broker.as("root");
   const { bytes: batch } = makeBatch({ baseOffset: 0 });
   await broker.settle(
-    root.produce({ topic: "jobs", partition: 0, batch, acks: -1, timeoutMs: 5_000 }),
+    root.produce({
+      topic: "jobs",
+      partition: 0,
+      batch,
+      acks: -1,
+      timeoutMs: 5_000,
+      writer: clientWriter(),
+    }),
   );
   const job = { topicId: broker.bare.image().topicIds.get("jobs")!, partition: 0 };
   for (const name of ["dlq.mail", "other.mail"]) {

@@ -5,10 +5,15 @@ import { partitionOfDeduplication } from "../../../../src/core/model/deduplicati
 import { partitionOfSchedule } from "../../../../src/core/model/schedules.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import type { PartitionProduce } from "../../../../src/server/operations/produce/produce-api.ts";
+import {
+  type ClientWriter,
+  SCHEDULED_DELIVERY,
+} from "../../../../src/server/operations/produce/writer.ts";
 import { Admission } from "../../../../src/server/schedules/admission.ts";
 import { IndexStore } from "../../../../src/server/schedules/index-store.ts";
 import { ScheduleIndex } from "../../../../src/server/schedules/schedule-index.ts";
 import { Journal } from "../../../../src/server/storage/journal/journal.ts";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { aclOf, GuardedBroker } from "../access/guard/guard-fixture.ts";
 
 const partition = partitionOfDeduplication("mine", 3);
@@ -20,11 +25,13 @@ beforeAll(async () => {
   await broker.add([aclOf("ann", "write topic mine"), aclOf("bob", "write topic other")]);
 });
 
+type Request = Omit<PartitionProduce, "writer">;
+
 function request(
   id: string,
   more: Record<string, string | undefined> = {},
   identity: object = {},
-): PartitionProduce {
+): Request {
   const given = {
     "schedule.topic": "mine",
     "deduplication.id": id,
@@ -41,8 +48,13 @@ function request(
   return { topic: "__scheduled", partition, batch, acks: -1, timeoutMs: 5_000 };
 }
 
-async function outcome(one: PartitionProduce, user = "ann"): Promise<string> {
-  const { duplicates, error } = await broker.settle(broker.as(user).produce(one));
+function produce(sent: Request, user = "ann", kind: ClientWriter["kind"] = "kafka-client") {
+  const api = broker.as(user);
+  return api.produce({ ...sent, writer: clientWriter({ kind, caller: api.caller }) });
+}
+
+async function outcome(...call: Parameters<typeof produce>): Promise<string> {
+  const { duplicates, error } = await broker.settle(produce(...call));
   if (error !== undefined) return `${error.code}: ${error.message}`;
   return duplicates?.length === 1 ? "duplicate" : "stored";
 }
@@ -58,7 +70,7 @@ test("an id counts for its time, which a duplicate does not extend", async () =>
 test("an id belongs to its topic, and a refused write does not take it", async () => {
   expect(await outcome(request("b"), "bob")).toMatch(/^TOPIC_AUTHORIZATION_FAILED/);
   const outOfOrder = request("b", {}, { producerId: 5, producerEpoch: 0, baseSequence: 9 });
-  expect(await outcome({ ...outOfOrder, refuseForgotten: true })).toMatch(/^UNKNOWN_PRODUCER_ID/);
+  expect(await outcome(outOfOrder, "ann", "grpc-client")).toMatch(/^UNKNOWN_PRODUCER_ID/);
   const elsewhere = request("b", { "schedule.topic": "other" });
   expect(
     await outcome({ ...elsewhere, partition: partitionOfDeduplication("other", 3) }, "bob"),
@@ -96,7 +108,8 @@ test("the headers are refused in the wrong place, unless a broker copies the rec
   );
   const direct = () => ({ ...request("e"), topic: "mine", partition: 0 });
   expect(await outcome(direct())).toMatch(/^INVALID_RECORD.*write the record to __scheduled/);
-  expect((await broker.settle(broker.bare.produce(direct()))).error).toBeUndefined();
+  const delivery = { ...direct(), writer: SCHEDULED_DELIVERY };
+  expect((await broker.settle(broker.bare.produce(delivery))).error).toBeUndefined();
 });
 
 test("a batch behind a stuck lookup times out, and is not stored afterwards", async () => {
@@ -105,7 +118,7 @@ test("a batch behind a stuck lookup times out, and is not stored afterwards", as
   const lookups = vi.spyOn(ScheduleIndex.prototype, "heads");
   onTestFinished(() => lookups.mockRestore());
   lookups.mockImplementationOnce(() => timers.sleep(3_000).then(() => new Map()));
-  const stuck = broker.as("ann").produce(request("f"));
+  const stuck = produce(request("f"));
   expect(await outcome({ ...request("g"), timeoutMs: 100 })).toMatch(/^REQUEST_TIMED_OUT/);
   expect((await broker.settle(stuck)).error).toBeUndefined();
   expect(await outcome(request("g"))).toBe("stored");

@@ -3,6 +3,7 @@ import { beforeAll, expect, test } from "vitest";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import type { StreamedPartition } from "../../../../src/server/operations/fetch/fetch-api.ts";
+import { clientWriter } from "../../../../tools/sim/clients/client-writer.ts";
 import { aclOf, GuardedBroker } from "../access/guard/guard-fixture.ts";
 
 let broker: GuardedBroker;
@@ -32,7 +33,9 @@ async function schedule(user: string, topic: string, more: Record<string, string
     crc32c,
   });
   const one = { topic: "__scheduled", partition: 0, batch, acks: -1, timeoutMs: 5_000 } as const;
-  return (await broker.settle(broker.as(user).produce(one))).error;
+  const api = broker.as(user);
+  const writer = clientWriter({ caller: api.caller });
+  return (await broker.settle(api.produce({ ...one, writer }))).error;
 }
 
 test("scheduling needs Write on the target, and does not tell whether a hidden topic exists", async () => {

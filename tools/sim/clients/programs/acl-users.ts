@@ -20,6 +20,7 @@ import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { type Access, AclInvariants, type Applied, DENIED } from "../../invariants/a-acls.ts";
 import { keyByName, type ProduceCall } from "../../observers/run-context.ts";
+import { clientWriter } from "../client-writer.ts";
 
 export const ADMIN = "User:admin";
 export const ACL_PROPERTIES: Readonly<Record<string, string>> = {
@@ -109,6 +110,7 @@ export class AclUsers {
         batch: this.#batch(),
         acks: -1,
         timeoutMs: TIMEOUT_MS,
+        writer: clientWriter({ caller: api.caller }),
       } as const;
       const call = this.#callOf(broker, one);
       this.#cluster.emit("onProduceCall", call);

@@ -1,5 +1,6 @@
 /** KAFKA-9144 and its family, KIP-854: producers that a log forgets, and those that it must not. */
 import { LIMITS } from "../../../../src/core/model/limits.ts";
+import { clientWriter } from "../../clients/client-writer.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
 import type { ScriptedProducer } from "../script/scripted-clients.ts";
 
@@ -32,7 +33,11 @@ export const idleProducer = scenario(
     const resumed = script.clients.prepare("idle 2", { producer: idle });
     const one = { topic: TOPIC, partition: 0, acks: -1, timeoutMs: 2_000 } as const;
     const strict = script.clients.call(B, "produce as the SDK does", (api) =>
-      api.produce({ ...one, batch: resumed.bytes.slice(), refuseForgotten: true }),
+      api.produce({
+        ...one,
+        batch: resumed.bytes.slice(),
+        writer: clientWriter({ kind: "grpc-client" }),
+      }),
     );
     await script.until("the strict call is answered", () => strict.settled);
     script.expectEqual("the SDK is told", strict.value?.error?.code, "UNKNOWN_PRODUCER_ID");

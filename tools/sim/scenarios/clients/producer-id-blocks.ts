@@ -3,6 +3,7 @@ import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { clientWriter } from "../../clients/client-writer.ts";
 import { startSite } from "../../mirrors/sites.ts";
 import { scenario, TOPIC } from "../script/script.ts";
 import { IDS_COUNT } from "../script/scripted-clients.ts";
@@ -74,6 +75,7 @@ export const transactionOfAnotherCluster = scenario(
         acks: -1,
         timeoutMs: 2_000,
         transaction: { transactionalId: "t", version: 2 },
+        writer: clientWriter(),
       });
       return (await settle(script, "the write is answered", writing)).error?.code;
     };

@@ -7,6 +7,7 @@ import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import type { CallerApi } from "../../../../src/server/access/caller-api.ts";
 import { ANONYMOUS, anonymousCaller } from "../../../../src/server/operations/caller.ts";
+import { clientWriter } from "../../clients/client-writer.ts";
 import { ACL_PROPERTIES, ADMIN, topicAcl } from "../../clients/programs/acl-users.ts";
 import { ScheduleLedger } from "../../invariants/d-schedules.ts";
 import type { Scenario } from "../scenario.ts";
@@ -109,7 +110,11 @@ const overQuota = scheduleScenario(
     } as const;
     await limit(1_000);
     await script.wait(500);
-    await stage.done(callAs(script, SCHEDULER, "User:big", (api) => api.produce(one)));
+    await stage.done(
+      callAs(script, SCHEDULER, "User:big", (api) =>
+        api.produce({ ...one, writer: clientWriter({ caller: api.caller }) }),
+      ),
+    );
     await stage.done(stage.producer.send(cron("small")));
     await script.wait(11_100);
     script.expectEqual("the runs", [runs("big"), runs("small") >= 11], [2, true]);

@@ -1,5 +1,6 @@
 /** A leader's answers to pings queue behind its own replication, which is no fault of that broker. */
-import type { ProduceSender } from "../../../../src/server/operations/produce/produce-api.ts";
+
+import { clientWriter, newSender } from "../../clients/client-writer.ts";
 import { beginLasting } from "../../faults/lasting-faults.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
 
@@ -10,8 +11,8 @@ const BATCH_BYTES = 100_000;
 
 /** Each sender keeps one batch in flight, until a write fails. */
 function flood({ clients }: Script, name: string): void {
-  const sender: ProduceSender = { closed: false, setBackpressure: () => undefined };
-  const request = { topic: TOPIC, partition: 0, acks: -1, timeoutMs: 30_000, sender } as const;
+  const writer = clientWriter({ sender: newSender() });
+  const request = { topic: TOPIC, partition: 0, acks: -1, timeoutMs: 30_000, writer } as const;
   const producer = clients.producer();
   const send = (): void => {
     const value = `${name} ${producer.sequence}`.padEnd(BATCH_BYTES);

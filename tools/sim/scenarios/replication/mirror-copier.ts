@@ -4,6 +4,7 @@ import { topicByName } from "../../../../src/core/metadata/image.ts";
 import type { MirrorStopCause, StoredMark } from "../../../../src/core/metadata/mirrors.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
+import { clientWriter } from "../../clients/client-writer.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { linksBetween } from "../../faults/stage.ts";
 import { type MirrorCommands, mirrorCommands } from "../../mirrors/commands.ts";
@@ -83,7 +84,14 @@ const producerIds = scenario(
     const identity = script.clients.producer();
     const write = async (cluster: Cluster, value: string): Promise<void> => {
       const { bytes: batch } = script.clients.prepare(value, { producer: { ...identity } });
-      const one = { topic: COPY, partition: 0, batch, acks: -1, timeoutMs: 2_000 } as const;
+      const one = {
+        topic: COPY,
+        partition: 0,
+        batch,
+        acks: -1,
+        timeoutMs: 2_000,
+        writer: clientWriter(),
+      } as const;
       await script.wait(500);
       const { api } = cluster.broker(1).running!;
       const { error } = await settle(script, `${value} is answered`, api.produce(one));

@@ -1,5 +1,6 @@
 /** A leader appends only what its followers can take soon, and keeps each sender's order. */
-import type { ProduceSender } from "../../../../src/server/operations/produce/produce-api.ts";
+
+import { clientWriter, newSender } from "../../clients/client-writer.ts";
 import { DEDICATED_CONTROLLER, scenario, TOPIC } from "../script/script.ts";
 
 const A = 2;
@@ -18,8 +19,8 @@ export const writeFlood = scenario(
     const release = cluster.network.limitBandwidth(cluster.nodeOf(A), LINK_BYTES_PER_SECOND);
     let answersCount = 0;
     const send = (name: string, sizesBytes: readonly number[]): number[] => {
-      const sender: ProduceSender = { closed: false, setBackpressure: () => undefined };
-      const request = { topic: TOPIC, partition: 0, acks: -1, timeoutMs: 30_000, sender } as const;
+      const writer = clientWriter({ sender: newSender() });
+      const request = { topic: TOPIC, partition: 0, acks: -1, timeoutMs: 30_000, writer } as const;
       const producer = clients.producer();
       const batches = sizesBytes.map(
         (bytes, at) =>

@@ -21,8 +21,10 @@ import { splitRuns } from "../../../../src/core/record/runs.ts";
 import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import type { Caller } from "../../../../src/server/operations/caller.ts";
 import type { FetchStreamControl } from "../../../../src/server/operations/fetch/fetch-api.ts";
+import { SCHEDULED_DELIVERY } from "../../../../src/server/operations/produce/writer.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
+import { clientWriter } from "../../clients/client-writer.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { partitionByKey, promisedAcks } from "../../observers/run-context.ts";
 
@@ -149,11 +151,12 @@ export class ScriptedClients {
     const { acks, caller, timeoutMs } = sent;
     const promised = promisedAcks(this.#cluster.newestImage(), topic, acks);
     const batch = sent.bytes.slice();
+    // Without a caller, the batch is written as a broker's, which needs no schema and no commit window.
+    const writer = caller === undefined ? SCHEDULED_DELIVERY : clientWriter({ caller });
     const done = this.call(
       to,
       `produce "${sent.value}"`,
-      (api) =>
-        api.produce({ topic, partition: 0, batch, acks, timeoutMs, ...(caller && { caller }) }),
+      (api) => api.produce({ topic, partition: 0, batch, acks, timeoutMs, writer }),
       ({ error, baseOffset }) => {
         if (error !== undefined || promised === 0) return;
         this.#onAcknowledged(sent, to, promised, baseOffset);

@@ -9,6 +9,7 @@ import type { ShareResult } from "../../../../src/server/queues/share/share-api.
 import { ShareConnection } from "../../../../src/server/queues/share/share-connection.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
+import { clientWriter } from "../../clients/client-writer.ts";
 import { ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";
 import { shareState } from "../../invariants/groups/q-share-state.ts";
 import { type Script, TOPIC } from "./script.ts";
@@ -105,7 +106,14 @@ export class ScriptedQueue {
     const producer = { producerId: NONE, producerEpoch: NONE, baseSequence: NONE };
     const batch = builder.seal({ codec: "none", ...producer, crc32c });
     const { error } = await ask(script, script.leader, "produce", (api) =>
-      api.produce({ topic: TOPIC, partition: 0, batch, acks: -1, timeoutMs: TIMEOUT_MS }),
+      api.produce({
+        topic: TOPIC,
+        partition: 0,
+        batch,
+        acks: -1,
+        timeoutMs: TIMEOUT_MS,
+        writer: clientWriter(),
+      }),
     );
     script.expectEqual("the batch is acknowledged", error, undefined);
   }

@@ -8,6 +8,7 @@ import type { PointContents, PointSummary } from "../../../../src/core/tier/rest
 import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
+import { clientWriter } from "../../clients/client-writer.ts";
 import type { Scenario } from "../scenario.ts";
 import {
   DEDICATED_CONTROLLER,
@@ -290,7 +291,14 @@ async function writeKey(script: Script, key: string, value: string | null): Prom
   const producer = { producerId: NONE, producerEpoch: NONE, baseSequence: NONE };
   const batch = builder.seal({ codec: "none", ...producer, crc32c });
   const sent = script.clients.call(script.leader, "produce", (api) =>
-    api.produce({ topic: TOPIC, partition: 0, batch, acks: -1, timeoutMs: 2_000 }),
+    api.produce({
+      topic: TOPIC,
+      partition: 0,
+      batch,
+      acks: -1,
+      timeoutMs: 2_000,
+      writer: clientWriter(),
+    }),
   );
   await script.until("the record is answered", () => sent.settled);
   script.expect("it is acknowledged", sent.value !== undefined && sent.value.error === undefined);

@@ -11,6 +11,7 @@ import type {
   ProduceResult,
   ProduceTransaction,
 } from "../../../../server/operations/produce/produce-api.ts";
+import type { ClientWriter } from "../../../../server/operations/produce/writer.ts";
 import { hintedEndpoints } from "../../endpoints.ts";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { Disconnect } from "../../handler.ts";
@@ -43,6 +44,7 @@ const ZSTD = 4;
 
 export const produce: Handler<"Produce"> = async (request, context) => {
   const { connection: sender, ports, version } = context;
+  const writer: ClientWriter = { kind: "kafka-client", caller: context.broker.caller, sender };
   const acks = request.acks as -1 | 0 | 1;
   const { transactionalId } = request;
   const transaction: ProduceTransaction | undefined =
@@ -80,12 +82,8 @@ export const produce: Handler<"Produce"> = async (request, context) => {
       }
       const { index: partition, records: batch } = data;
       const timeoutMs = timeoutFor(request, context, name, partition);
-      const { caller } = context.broker;
       pending.push(
-        submit(
-          { topic: name, partition, batch, acks, timeoutMs, transaction, caller, sender },
-          context,
-        ),
+        submit({ topic: name, partition, batch, acks, timeoutMs, transaction, writer }, context),
       );
     }
   }
@@ -102,7 +100,7 @@ export const produce: Handler<"Produce"> = async (request, context) => {
 };
 
 function submit(
-  request: PartitionProduce,
+  request: PartitionProduce<ClientWriter>,
   { broker, ports }: RequestContext,
 ): Promise<ProduceResult> {
   return broker

@@ -1,6 +1,7 @@
 /** A revoked right ends what is open, and a starting broker decides nothing. */
 import { beforeAll, expect, test, vi } from "vitest";
 import type { StreamedPartition } from "../../../../../src/server/operations/fetch/fetch-api.ts";
+import { clientWriter } from "../../../../../tools/sim/clients/client-writer.ts";
 import { makeBatch } from "../../../../support/storage.ts";
 import { GuardedBroker } from "./guard-fixture.ts";
 
@@ -45,6 +46,7 @@ test("a fetch stream refuses a denied topic, and gets no record after a revocati
       batch: makeBatch({ baseOffset: 0 }).bytes,
       acks: -1,
       timeoutMs: 5_000,
+      writer: clientWriter(),
     } as const;
     expect((await broker.settle(broker.as("root").produce(one))).error).toBeUndefined();
     await broker.sleep(100);

@@ -5,6 +5,7 @@ import {
   type AcknowledgementBatch,
 } from "../../../../../src/core/share-partition/acknowledgements.ts";
 import { ShareConnection } from "../../../../../src/server/queues/share/share-connection.ts";
+import { clientWriter } from "../../../../../tools/sim/clients/client-writer.ts";
 import { makeBatch } from "../../../../support/storage.ts";
 import { GuardedBroker } from "./guard-fixture.ts";
 
@@ -66,7 +67,13 @@ test("a member needs Read on the group and the topic, also while it waits", asyn
   const waiting = ann.fetch(50_000);
   await broker.sleep(500);
   await broker.grant("ann", "deny read topic jobs");
-  const one = { topic: "jobs", partition: 0, acks: -1, timeoutMs: 5_000 } as const;
+  const one = {
+    topic: "jobs",
+    partition: 0,
+    acks: -1,
+    timeoutMs: 5_000,
+    writer: clientWriter(),
+  } as const;
   await broker.settle(
     broker.as("root").produce({ ...one, batch: makeBatch({ baseOffset: 0 }).bytes }),
   );
@@ -110,7 +117,14 @@ test("a missing dead-letter topic is auto-created only if that is enabled and it
   await topicsAfter("group", "topic.name", "other.new");
   const batch = makeBatch({ baseOffset: 0 }).bytes;
   await broker.settle(
-    root.produce({ topic: "jobs", partition: 0, acks: -1, timeoutMs: 5_000, batch }),
+    root.produce({
+      topic: "jobs",
+      partition: 0,
+      acks: -1,
+      timeoutMs: 5_000,
+      writer: clientWriter(),
+      batch,
+    }),
   );
   const session = sessionOf("root");
   const { partitions } = await broker.settle(session.fetch());

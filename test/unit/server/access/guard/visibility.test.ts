@@ -1,6 +1,7 @@
 /** What a caller sees, and the rules that go beyond one right for one request. */
 import { beforeAll, expect, test } from "vitest";
 import { internalCaller } from "../../../../../src/server/operations/caller.ts";
+import { clientWriter } from "../../../../../tools/sim/clients/client-writer.ts";
 import { makeBatch } from "../../../../support/storage.ts";
 import { aclOf, GuardedBroker } from "./guard-fixture.ts";
 
@@ -152,6 +153,7 @@ test("Write on a topic is enough for a producer id, but not for a transaction", 
   const { error } = await dan.produce({
     ...one,
     transaction: { transactionalId: "x", version: 2 },
+    writer: clientWriter(),
   });
   expect(error?.code).toBe("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
 });

@@ -213,7 +213,7 @@ export class SchemaLog {
     this.#owned.add(leader);
     return await new Promise((resolve, reject) => {
       const message = `the change was appended to ${SCHEMAS_TOPIC}, but its commit was not confirmed`;
-      leader.wait(-1, {
+      leader.waitForHighWatermark({
         endOffset: log.logEndOffset,
         deadlineMs,
         settle: (code) =>

@@ -82,17 +82,17 @@ export class LeaderReplica implements ReadableReplica {
   /** This broker, and the followers that have fetched in this epoch. */
   readonly #matched: Set<BrokerId>;
   readonly #readers = new Set<LeaderListener>();
-  /** These wait for the high watermark, for the end that all members have, and for the local disk. */
   readonly #highWatermarkWaiters = new AckQueue();
   readonly #isrWaiters = new AckQueue();
   readonly #localDiskWaiters = new AckQueue();
-  /** DeleteRecords requests, which wait for the low watermark. */
+  /** DeleteRecords requests. */
   readonly #lowWatermarkWaiters = new AckQueue();
   #config: TopicConfig;
   #state: PartitionState;
   #expiry: { readonly timer: Timer; readonly atMs: number } | undefined;
-  /** Runs while the high watermark waits for a follower that is about to join the ISR. */
+  /** Runs while compaction still waits for a replica that a reassignment has removed. */
   #removalTimer: Timer | undefined;
+  /** Runs while the high watermark waits for a follower that is about to join the ISR. */
   #joiningTimer: Timer | undefined;
   #closed = false;
   /** When the local disk last made progress. Initially, when this replica became leader. */
@@ -233,15 +233,19 @@ export class LeaderReplica implements ReadableReplica {
     return baseOffset;
   }
 
-  /** Settles the waiter when the high watermark (`acks` -1) or the local disk (1) reaches its end. */
-  wait(acks: -1 | 1, waiter: AckWaiter): void {
-    if (acks === 1) this.#waitIn(this.#localDiskWaiters, this.log.durableEndOffset, waiter);
-    else this.#waitIn(this.#highWatermarkWaiters, this.#core.highWatermark, waiter);
+  /** Settles the waiter when its records are committed. No clean election loses them after that. */
+  waitForHighWatermark(waiter: AckWaiter): void {
+    this.#waitIn(this.#highWatermarkWaiters, this.#core.highWatermark, waiter);
   }
 
-  /** Settles the waiter when all in-sync replicas have its end, also below `min.insync.replicas`. */
+  /** Settles the waiter when its records are durable on the ISR, also below `min.insync.replicas`. */
   waitForIsr(waiter: AckWaiter): void {
     this.#waitIn(this.#isrWaiters, this.#core.isrEndOffset, waiter);
+  }
+
+  /** Settles the waiter when its records are durable on this broker. The next leader may lack them. */
+  waitForLocalDisk(waiter: AckWaiter): void {
+    this.#waitIn(this.#localDiskWaiters, this.log.durableEndOffset, waiter);
   }
 
   #waitIn(queue: AckQueue, reached: Offset, given: AckWaiter): void {

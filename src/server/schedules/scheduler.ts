@@ -142,7 +142,9 @@ export class Scheduler implements LaneHost, LeaderListener {
   async committed(endOffset: Offset): Promise<void> {
     while (!this.closed && this.leader.highWatermark < endOffset) {
       const deadlineMs = this.#ports.clock.monotonicMs() + WAIT_MS;
-      await new Promise((settle) => this.leader.wait(-1, { endOffset, deadlineMs, settle }));
+      await new Promise((settle) =>
+        this.leader.waitForHighWatermark({ endOffset, deadlineMs, settle }),
+      );
     }
     if (this.closed) throw this.#gone();
   }

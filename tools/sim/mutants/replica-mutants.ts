@@ -176,8 +176,8 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "leader-acks-wait-for-the-followers",
     file: "src/server/operations/produce/produce.ts",
-    find: "acks === 1 && !leader.config.leaderAcksEnable",
-    replace: "acks === 1",
+    find: "else if (leader.config.leaderAcksEnable)",
+    replace: "else if (false)",
     scenario: "leader-acks",
     seeds: "cluster",
   },

@@ -85,8 +85,8 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   {
     name: "marker-counts-before-it-is-replicated",
     file: "src/server/operations/transactions/marker-writer.ts",
-    find: "leader.wait(-1, {",
-    replace: "leader.wait(1, {",
+    find: "leader.waitForHighWatermark({",
+    replace: "leader.waitForLocalDisk({",
     scenario: "marker-dies-with-its-leader",
     seeds: "cluster",
   },

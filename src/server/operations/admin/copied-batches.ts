@@ -54,7 +54,7 @@ export function committed(
   const { topic, partition } = leader.name;
   const message = `the copied records of ${topic}-${partition} are not replicated yet`;
   return new Promise((resolve, reject) => {
-    leader.wait(-1, {
+    leader.waitForHighWatermark({
       endOffset,
       deadlineMs,
       settle: (code) => (code === undefined ? resolve() : reject(new OttlaError(code, message))),

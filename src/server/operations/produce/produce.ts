@@ -437,6 +437,19 @@ export class ProduceService {
     this.#awaitAck(pending, baseOffset, lastOffset);
   }
 
+  /**
+   * Decides when a write is acknowledged:
+   *
+   * - acks=all: when the high watermark passes the batch. It is then durable on every in-sync replica,
+   *   and there are at least `min.insync.replicas` of them (`PartitionLeader`).
+   * - acks=1 has become acks=all in `produce`, except in two cases. With `leader.acks.enable`, the
+   *   batch need only be durable on the leader. Before the cluster has the level for that rule, it must
+   *   be durable on the ISR, however small that is.
+   * - acks=0: at once, before any disk has the batch. The client gets no response.
+   *
+   * The wait fails at the request's timeout, and when this replica stops leading. The batch is still in
+   * the log then and may yet be committed, so only an idempotent producer can retry without a duplicate.
+   */
   #awaitAck(pending: PendingBatch, baseOffset: Offset, lastOffset: Offset): void {
     const { leader } = pending;
     const { acks } = pending.request;
@@ -444,8 +457,9 @@ export class ProduceService {
     pending.endOffset = lastOffset + 1;
     pending.reservation.waitFor("acknowledgement");
     if (acks === 0) pending.settle(undefined);
-    else if (acks === 1 && !leader.config.leaderAcksEnable) leader.waitForIsr(pending);
-    else leader.wait(acks, pending);
+    else if (acks === -1) leader.waitForHighWatermark(pending);
+    else if (leader.config.leaderAcksEnable) leader.waitForLocalDisk(pending);
+    else leader.waitForIsr(pending);
   }
 
   readonly #onSettled = (pending: PendingBatch, error: ErrorCode | undefined): void => {
@@ -481,7 +495,7 @@ export class ProduceService {
       const deadlineMs =
         request.acks === 0 ? Math.max(startedMs, leader.diskProgressMs) + DISK_STALL_MS : untilMs;
       void new Promise((settle: AckWaiter["settle"]) => {
-        leader.wait(1, { endOffset: leader.log.durableEndOffset + 1, deadlineMs, settle });
+        leader.waitForLocalDisk({ endOffset: leader.log.durableEndOffset + 1, deadlineMs, settle });
       }).then((error) => {
         if (error !== undefined && waitsForDisk()) proceed(diskBehind(leader, request));
         else this.#whenSpace(pending, proceed);

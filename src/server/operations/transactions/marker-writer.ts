@@ -143,7 +143,7 @@ export class MarkerWriter {
         resolve({ error: code === undefined ? undefined : { code, message } });
       };
       const deadlineMs = clock.monotonicMs() + REPLICATION_MS;
-      leader.wait(-1, { endOffset: offset + 1, deadlineMs, settle });
+      leader.waitForHighWatermark({ endOffset: offset + 1, deadlineMs, settle });
     });
   }
 

@@ -475,7 +475,7 @@ describe("leader epochs", () => {
     cluster.log(3).autoSync = false;
     cluster.append(1, "a");
     const settled: (ErrorCode | undefined)[] = [];
-    cluster.leader(1)?.wait(-1, {
+    cluster.leader(1)?.waitForHighWatermark({
       endOffset: 1,
       deadlineMs: 1e9,
       settle: (error) => settled.push(error),

@@ -63,14 +63,11 @@ export class LevelPartitionLog implements PartitionLog {
     const state = new LogState(context, loaded, config, shared.tailBudget);
     const reads = new StoredReads({
       context,
+      state,
+      health,
       readAhead: shared.readAhead,
       indexes: shared.indexes,
       checked: shared.checked,
-      segments: () => state.layout.segments,
-      maxBatchBytes: () => state.config.maxMessageBytes,
-      assertUsable: () => health.assertUsable(),
-      onFailed: (error) => health.readFailed(error),
-      epochAt: (offset) => (offset < state.logStartOffset ? -1 : state.epochs.epochAt(offset)),
       truncationEnded: () => this.#truncation.ended(),
     });
     this.topicId = context.replica.topicId;

@@ -8,7 +8,7 @@ import { assert } from "../../../../core/base/assert.ts";
 import { equalBytes } from "../../../../core/base/bytes.ts";
 import type { FileRange } from "../../../../core/base/file-range.ts";
 import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
-import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
+import type { Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
 import { splitRuns } from "../../../../core/record/runs.ts";
 import type { KeyValueStore, StoreIndex } from "../../../../ports/key-value-store.ts";
@@ -19,6 +19,8 @@ import { batchKey, isBatchKey } from "../../segments/keys.ts";
 import { type Segment, SegmentGone } from "../../segments/segment.ts";
 import type { StoreUse } from "../../segments/store-pool.ts";
 import type { LogContext } from "../log-context.ts";
+import type { LogHealth } from "../log-health.ts";
+import type { LogState } from "../log-state.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { endOf, type ReadAhead } from "./read-ahead.ts";
 import type { SegmentIndexes } from "./segment-indexes.ts";
@@ -37,17 +39,11 @@ interface Read {
 
 export interface StoredReadsSource {
   readonly context: LogContext;
+  readonly state: LogState;
+  readonly health: LogHealth;
   readonly readAhead: ReadAhead;
   readonly indexes: SegmentIndexes;
   readonly checked: CheckedBatches;
-  readonly segments: () => readonly Segment[];
-  readonly maxBatchBytes: () => number;
-  /** Throws the error for the reader if the log is closed or offline. */
-  readonly assertUsable: () => void;
-  /** Takes the log offline after a database error and returns the error for the reader. */
-  readonly onFailed: (thrown: unknown) => unknown;
-  /** The leader epoch that wrote the offset; -1 below the log's start. */
-  readonly epochAt: (offset: Offset) => LeaderEpoch;
   /** Resolves when the running truncation ends, even if it fails. Undefined if none is running. */
   readonly truncationEnded: () => Promise<void> | undefined;
 }
@@ -61,18 +57,20 @@ export class StoredReads {
 
   /** Like `PartitionLog.read`, for an offset that is on disk. May also reject with SegmentGone. */
   read(from: Offset, limits: ReadLimits): Promise<readonly Batch[]> {
-    const segment = this.#source.segments().findLast(({ baseOffset }) => baseOffset <= from);
+    const segment = this.#source.state.layout.segments.findLast(
+      ({ baseOffset }) => baseOffset <= from,
+    );
     assert(segment !== undefined, `a segment holds offset ${from}`);
     return this.#readFrom(segment, from, limits);
   }
 
   /** See `PartitionLog.locate`. */
   locate(from: Offset, limits: ReadLimits): readonly FileRange[] | undefined {
-    const { assertUsable, checked, segments, truncationEnded } = this.#source;
-    const segment = segments().findLast(({ baseOffset }) => baseOffset <= from);
+    const { checked, health, state, truncationEnded } = this.#source;
+    const segment = state.layout.segments.findLast(({ baseOffset }) => baseOffset <= from);
     if (segment === undefined || truncationEnded() !== undefined) return undefined;
     const assertCurrent = (): void => {
-      assertUsable();
+      health.assertUsable();
       segment.assertPresent();
     };
     // The client's retry is then an ordinary read, which decides what is wrong.
@@ -90,7 +88,7 @@ export class StoredReads {
     const noting = (limits: SegmentLimits): SegmentLimits =>
       wanted.takesRanges === true ? { onChecked, ...limits } : limits;
     const batches = await readAhead.read(segment, offset, wanted, {
-      maxBatchBytes: this.#source.maxBatchBytes(),
+      maxBatchBytes: this.#source.state.config.maxMessageBytes,
       read: async (from, limits, known) => {
         const read = { segment, from, limits: noting(limits), known };
         const indexed = await this.#readIndexed(read);
@@ -153,7 +151,7 @@ export class StoredReads {
   async retrying<Result>(work: () => Promise<Result>): Promise<Result> {
     for (;;) {
       await this.#source.truncationEnded();
-      this.#source.assertUsable();
+      this.#source.health.assertUsable();
       try {
         return await work();
       } catch (error) {
@@ -167,16 +165,16 @@ export class StoredReads {
     segment: Segment,
     work: (store: KeyValueStore) => Promise<Result>,
   ): Promise<Result> {
-    const { context, assertUsable, onFailed } = this.#source;
+    const { context, health } = this.#source;
     let result: Result;
     try {
       result = await context.pool.use(segment.path, useOf(segment), work);
     } catch (error) {
       segment.assertPresent();
-      assertUsable();
+      health.assertUsable();
       // LevelDB writes a little on opening. The data is intact and can be read once there is space.
       if (toOttlaError(error).code === "DISK_FULL") throw error;
-      throw onFailed(error);
+      throw health.readFailed(error);
     }
     segment.assertPresent();
     return result;
@@ -184,8 +182,8 @@ export class StoredReads {
 
   /** Whether the last batch below `end` is on disk. Also true if its segment has left the log. */
   async reach(end: Offset): Promise<boolean> {
-    const { context, segments } = this.#source;
-    const segment = segments().findLast(({ baseOffset }) => baseOffset < end);
+    const { context, state } = this.#source;
+    const segment = state.layout.segments.findLast(({ baseOffset }) => baseOffset < end);
     if (segment === undefined) return true;
     const key = batchKey(end - 1);
     try {
@@ -241,7 +239,7 @@ export class StoredReads {
 
   #checkEpochs(batches: readonly Batch[]): readonly Batch[] {
     const error = this.#epochError(batches);
-    if (error !== undefined) throw this.#source.onFailed(error);
+    if (error !== undefined) throw this.#source.health.readFailed(error);
     return batches;
   }
 
@@ -251,10 +249,10 @@ export class StoredReads {
    * good at the next batch with a lower epoch.
    */
   #epochError(batches: readonly Batch[]): OttlaError | undefined {
-    const { epochAt } = this.#source;
+    const { epochs, logStartOffset } = this.#source.state;
     for (const { header } of batches) {
       const last = lastOffset(header);
-      const epoch = epochAt(last);
+      const epoch = last < logStartOffset ? -1 : epochs.epochAt(last);
       if (epoch < 0 || header.leaderEpoch === epoch) continue;
       const message = `stored batch up to offset ${last} has leader epoch ${header.leaderEpoch}, expected ${epoch}`;
       return new OttlaError("CORRUPT_MESSAGE", message);

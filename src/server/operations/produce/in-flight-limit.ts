@@ -4,6 +4,7 @@
  * because no client retries them.
  */
 
+import { assert } from "../../../core/base/assert.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { OVERLOAD } from "../../../core/model/overload.ts";
@@ -80,5 +81,45 @@ export class InFlightLimit {
       "THROTTLING_QUOTA_EXCEEDED",
       `${this.#all.held} bytes wait for acknowledgement in this broker; the limit is ${this.#all.limit}`,
     );
+  }
+}
+
+/** What one batch waits for. It holds the batch's bytes from the first wait until `release`. */
+export class Reservation {
+  readonly #limit: InFlightLimit;
+  readonly #acks: PartitionProduce["acks"];
+  readonly #receivedBytes: number;
+  #state: "received" | BatchWait | "released" = "received";
+  #bytes = 0;
+
+  constructor(limit: InFlightLimit, { acks, batch }: PartitionProduce) {
+    this.#limit = limit;
+    this.#acks = acks;
+    this.#receivedBytes = batch.length;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  waitFor(wait: BatchWait): void {
+    assert(this.#state !== "released", "a batch that was answered cannot wait");
+    if (this.#state === "received") this.resize(this.#receivedBytes);
+    else this.#limit.batchesCounts[this.#state]--;
+    this.#limit.batchesCounts[wait]++;
+    this.#state = wait;
+  }
+
+  resize(bytes: number): void {
+    this.#limit.count(this.#acks, bytes - this.#bytes);
+    this.#bytes = bytes;
+  }
+
+  release(): void {
+    if (this.#state !== "received" && this.#state !== "released") {
+      this.#limit.batchesCounts[this.#state]--;
+      this.resize(0);
+    }
+    this.#state = "released";
   }
 }

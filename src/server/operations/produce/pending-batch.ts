@@ -3,8 +3,8 @@ import type { ErrorCode } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import type { AckWaiter } from "../../replication/ack-queue.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { Reservation } from "./in-flight-limit.ts";
 import type { PartitionProduce, ProduceResult } from "./produce-api.ts";
-import type { Reservation } from "./reservation.ts";
 
 export class PendingBatch implements AckWaiter {
   readonly leader: LeaderReplica;

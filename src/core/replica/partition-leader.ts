@@ -9,6 +9,7 @@
  * - The high watermark never decreases within the epoch (P5). It advances only while the committed
  *   ISR has `min.insync.replicas` members, and never past the durable end of a maximal ISR member.
  * - A follower's progress is what it has fsynced in this epoch, never what it has only received.
+ *   A power loss on all replicas would otherwise lose acknowledged records.
  * - A follower joins the ISR once it has every record that all members have. Under steady writes a
  *   follower with a slower disk would never get there, so acknowledgements wait briefly for one that is close.
  */
@@ -492,6 +493,11 @@ export class PartitionLeader {
     return nowMs - follower.caughtUpMs > this.#lagTimeMaxMs;
   }
 
+  /**
+   * Any member can be elected, so it needs every acknowledged record. Reaching the high watermark does
+   * not prove that. A new leader's may lag what its predecessor committed (KAFKA-7128), and below
+   * `min.insync.replicas` it stands still while acks=1 may still be acknowledged.
+   */
   #mayJoin(follower: Follower, brokerEpoch: BrokerEpoch): boolean {
     return (
       follower.brokenSinceMs === undefined &&
@@ -542,15 +548,23 @@ export class PartitionLeader {
     }
   }
 
+  /**
+   * The commit rule: a record is committed once it is durable on the leader and on every member of the
+   * maximal ISR, while the committed ISR has `min.insync.replicas` members.
+   */
   #maybeRaiseHighWatermark(): boolean {
     let lowest = this.#durableEndOffset;
     const { length } = this.#joining;
     for (const id of length === 0 ? this.#maximalIsr : [...this.#maximalIsr, ...this.#joining]) {
       if (id === this.#self) continue;
+      // A disconnected member counts until the controller removes it. An isolated leader would otherwise
+      // acknowledge records alone, while the controller elects a member that lacks them.
       const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;
       if (durableEnd < lowest) lowest = durableEnd;
     }
     if (lowest > this.#isrEndOffset) this.#isrEndOffset = lowest;
+    // A replica that leaves such an ISR stays eligible to lead (the ELR). If the high watermark rose
+    // without it, its election would take back records that consumers have read (KAFKA-15583).
     if (this.underMinIsr) return false;
     if (lowest <= this.#highWatermark) return false;
     assert(lowest <= this.#logEndOffset, "the high watermark stays within the log");

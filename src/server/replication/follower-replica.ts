@@ -228,6 +228,8 @@ export class FollowerReplica implements ReadableReplica {
     const { log } = this;
     if (refusal.diverging !== undefined) {
       const { epoch, endOffset } = refusal.diverging;
+      // The epochs decide, never this replica's high watermark. That lags the leader's, so truncating to
+      // it would remove acknowledged records from a replica that may be elected next (KIP-101).
       const own = log.epochs.endOf(epoch, log.logEndOffset);
       const target = Math.min(own.endOffset, endOffset);
       if (target < log.logStartOffset) return this.#reset(refusal);

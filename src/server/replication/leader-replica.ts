@@ -1,6 +1,9 @@
 /**
  * A partition that this broker leads in one leader epoch. It appends batches, tracks follower
  * progress, and notifies waiting producers, follower feeds and consumers when offsets advance.
+ *
+ * `PartitionLeader` computes the high watermark from two events: `onDurable` for the local log, and
+ * `onFollowerProgress` for the others. `#onHighWatermark` then acknowledges the writes below it.
  */
 
 import { assert } from "../../core/base/assert.ts";
@@ -229,6 +232,8 @@ export class LeaderReplica implements ReadableReplica {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#core.onAppend(this.log.logEndOffset, nowMs);
     this.#waits.onAppend(this.log.logEndOffset, nowMs);
+    // Followers get the batch before it is durable here, so that the fsyncs overlap. That is safe because
+    // the high watermark waits for this disk too.
     for (const feed of this.#feeds.values()) feed.onAppended();
     return baseOffset;
   }
@@ -467,7 +472,10 @@ export class LeaderReplica implements ReadableReplica {
     for (const feed of this.#feeds.values()) feed.onWatermark();
   }
 
-  /** Fails all waiters with `error`. Their appended records may or may not survive. */
+  /**
+   * Fails all waiters with `error`. Their appended records may or may not survive: the next leader can
+   * write other records at the same offsets, so no later high watermark may acknowledge them.
+   */
   close(error: ErrorCode): void {
     if (this.#closed) return;
     this.#closed = true;

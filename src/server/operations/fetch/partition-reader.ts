@@ -111,7 +111,10 @@ export class PartitionReader {
     return { highWatermark, lastStableOffset: this.lastStableOffset, logStartOffset };
   }
 
-  /** The client may read the offsets below this one. */
+  /**
+   * The client may read the offsets below this one. A leader change can replace the records above the
+   * high watermark, so each read takes this limit before it starts (KAFKA-9835).
+   */
   get endOffset(): Offset {
     const isCommitted = this.#target.isolationLevel === "read_committed";
     return isCommitted ? this.lastStableOffset : this.replica.highWatermark;

@@ -1,4 +1,14 @@
-/** Produce: one batch for one partition, from validation to the acknowledgement. */
+/**
+ * Produce: one batch for one partition, from validation to the acknowledgement. Both listeners call it.
+ *
+ * 1. `#receive` checks the header, and whether the partition and the broker take a batch now.
+ * 2. `#submit` checks the records. Most batches go on in the same turn of the event loop. The others
+ *    wait in `#appendLater`, for the reasons that `BatchWait` lists.
+ * 3. `#append` checks the ISR and the sequence, and appends the batch in the same turn.
+ * 4. `#awaitAck` waits for the replicas that `acks` asks for.
+ *
+ * The rules that depend on who wrote the batch are in `writer.ts`.
+ */
 
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
@@ -66,6 +76,7 @@ export interface ProduceServiceOptions {
 const PRODUCE_LABELS = { request: "Produce" };
 /** How long the disk may stall before an acks=0 batch, which has no timeout, is refused. */
 const DISK_STALL_MS = 30_000;
+/** With `RecordsRefused`, the errors that the retry of a written batch does not get. */
 const WAIVED_FOR_DUPLICATES: ReadonlySet<ErrorCode> = new Set([
   "MESSAGE_TOO_LARGE",
   "LEADER_NOT_AVAILABLE",
@@ -157,8 +168,8 @@ export class ProduceService {
     const leader = this.#partitions.leader(request.topic, request.partition);
     if (leader === undefined) {
       const { error, leader: hint } = this.#partitions.refusal(request.topic, request.partition);
-      const traffic = error.code === "UNKNOWN_TOPIC_OR_PARTITION";
-      const counted = traffic ? this.#traffic.unknown : this.#traffic.of(request.topic);
+      const isUnknown = error.code === "UNKNOWN_TOPIC_OR_PARTITION";
+      const counted = isUnknown ? this.#traffic.unknown : this.#traffic.of(request.topic);
       counted.produceRequests++;
       counted.produceFailures++;
       this.#traffic.failed("Produce", error.code);
@@ -167,6 +178,7 @@ export class ProduceService {
     this.#traffic.of(request.topic).produceRequests++;
     const reservation = new Reservation(this.#inFlight, request);
     const pending = new PendingBatch(leader, request, reservation, startedMs, this.#onSettled);
+    // Some clients, such as sarama, default to acks=1, and any leader change could lose their records.
     const level = this.#partitions.metadataVersion;
     if (request.acks === 1 && isAcksOneAll(leader.config.leaderAcksEnable, level)) {
       pending.request = { ...request, acks: -1 };
@@ -187,7 +199,8 @@ export class ProduceService {
     if (acks !== -1 && acks !== 0 && acks !== 1) {
       throw new OttlaError("INVALID_REQUIRED_ACKS", `acks is ${acks}; expected -1, 0 or 1`);
     }
-    // Before any refusal, because a batch that is too large comes again in halves.
+    // This comes before any refusal. A first batch that is too large comes again in halves, and the
+    // producer's second batch would otherwise be taken for a forgotten producer's and overtake them.
     const header = peekBatchHeader(request.batch);
     if (header !== undefined) leader.log.producers.onReceived(header);
     const rules = this.#rulesFor(leader, request);
@@ -238,6 +251,7 @@ export class ProduceService {
 
   #submit(pending: PendingBatch, batch: Batch, rules: ProduceRules): void {
     const { leader, request } = pending;
+    // A small batch that fits must still wait behind its sender's earlier ones, or it would overtake them.
     const mustWait =
       isAppendQueueFull(leader, request) ||
       this.#waiting.hasEarlier(leader, request) ||
@@ -393,8 +407,10 @@ export class ProduceService {
       this.#acknowledgeDuplicate(pending, batch, duplicate);
       return;
     }
-    // If the brokers' disks fill together, that is why the followers have left the ISR.
+    // A new batch could not be committed now. If it were appended, it could be committed after its
+    // producer got an error. A full disk is named first, because disks that fill together shrink the ISR.
     if (isUnderMinIsr) throw leader.log.diskFull ?? notEnoughReplicas(pending);
+    // The transaction may have been aborted since its permit, and this batch would open it again.
     if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
     if (this.#inFlight.isExcess(request, reservation.bytes) && !startsSequence(leader, request))
       throw this.#inFlight.refusal();
@@ -411,7 +427,10 @@ export class ProduceService {
     this.#awaitAck(pending, baseOffset, baseOffset + batch.header.lastOffsetDelta);
   }
 
-  /** Acknowledges a duplicate when and how the original batch is acknowledged. */
+  /**
+   * The original batch is in the log, but a leader change may still lose it. The duplicate therefore
+   * waits for the original's offsets, like a new batch.
+   */
   #acknowledgeDuplicate(
     pending: PendingBatch,
     batch: Batch,
@@ -421,7 +440,8 @@ export class ProduceService {
     const stamps = leader.config.messageTimestampType === "LogAppendTime";
     const written = stamps ? leader.log.producers.get(batch.header.producerId)?.batches : undefined;
     const first = written?.find((each) => each.baseOffset === baseOffset);
-    // A batch before the last five cannot be compared, and this producer's sequence has just been upset.
+    // A batch before the last five has no offset, so it cannot be compared. A producer of another cluster
+    // may have reused the sequence after an error, and its new records would be acknowledged unwritten.
     if (baseOffset < 0 && this.#isOfAnotherCluster(request.writer, batch))
       throw reusedSequence(batch);
     if (baseOffset >= 0 && mayReuseSequences(request.writer)) {
@@ -444,7 +464,7 @@ export class ProduceService {
    * - acks=1 has become acks=all in `produce`, except in two cases. With `leader.acks.enable`, the
    *   batch need only be durable on the leader. Before the cluster has the level for that rule, it must
    *   be durable on the ISR, however small that is.
-   * - acks=0: at once, before any disk has the batch. The client gets no response.
+   * - acks=0: at once, before any disk has the batch. Only a failure reaches the client.
    *
    * The wait fails at the request's timeout, and when this replica stops leading. The batch is still in
    * the log then and may yet be committed, so only an idempotent producer can retry without a duplicate.

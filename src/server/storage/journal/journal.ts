@@ -4,8 +4,9 @@
  * file's image in memory, where its batches stay until their logs have written them to segments and
  * released them. The file and its image are then reused, so readers get copies.
  *
- * The journal holds only batches. To void a replica's entries, its log changes the journal id in its
- * head, so truncation and deletion need no order with the journal's writes.
+ * The journal holds only batches. Each entry has a journal id, and counts only while the replica's
+ * stored state (`ReplicaHead`) has the same id. A log discards its entries by changing that id, so
+ * truncation and deletion need no order with the journal's writes.
  */
 
 import { EMPTY_BYTES } from "../../../core/base/bytes.ts";

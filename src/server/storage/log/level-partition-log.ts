@@ -176,6 +176,7 @@ export class LevelPartitionLog implements PartitionLog {
     this.#writer.setAppendTimes(times);
   }
 
+  /** Tries the tail cache, then the journal's memory, and then the segments. Only those need a promise. */
   read(from: Offset, limits: ReadLimits): readonly Batch[] | Promise<readonly Batch[]> {
     this.#health.assertUsable();
     const state = this.#state;

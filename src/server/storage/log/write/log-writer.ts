@@ -305,6 +305,8 @@ export class LogWriter {
       try {
         await this.#serial.run(() => this.writeNext());
       } catch (error) {
+        // A write is never retried: an fsync that succeeds after a failed one does not prove that the
+        // data is on disk. The log goes offline until it is verified.
         if (error instanceof AssertionError) throw error;
         this.#health.fail(error);
       }
@@ -341,6 +343,7 @@ export class LogWriter {
       journalId !== state.head.journalId ||
       inheritedProducersBelow !== state.head.inheritedProducersBelow
     ) {
+      // Recovery ignores entries whose id is not in the stored head, so the head must be durable first.
       state.head = { ...state.head, journalId, inheritedProducersBelow };
       await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
       if (!this.#health.isUsable) return;
@@ -373,6 +376,7 @@ export class LogWriter {
     // Followers and consumers are about to read the uncommitted batches, so a few may stay in memory.
     const committedCount = held.countBelow(this.#state.savedHighWatermark);
     const count = 2 * committedCount > held.count ? committedCount : held.count;
+    // Recovery drops a clean log's journal entries below its checkpoint, so none may be left behind.
     const storesAll = count === held.count && this.#queue.isEmpty;
     const checkpoint = mayClean && storesAll ? this.#state.takeCheckpoint() : undefined;
     this.#storing = this.#writeToSegment(0, count)
@@ -431,6 +435,7 @@ export class LogWriter {
     const stored = [...journaled, ...run];
     const { operations, bytes, messages } = writeOf(stored, this.#context);
     const end = lastOffset((stored.at(-1) as BatchToStore).batch.header) + 1;
+    // The journal releases its batches after this write, so a power loss would lose them without a sync.
     const sync =
       syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
     const startedMs = ports.clock.monotonicMs();
@@ -479,7 +484,11 @@ export class LogWriter {
     void pool.close(segment.path);
   }
 
-  /** Records that every batch below `writtenEnd` is written. */
+  /**
+   * Records that every batch below `writtenEnd` is written, and raises `durableEndOffset`, on which
+   * acknowledgements and followers' reports rest. With `flush.messages=1`, the default, that needs an
+   * fsync. Otherwise a write is enough, and a power loss can lose acknowledged records.
+   */
   #advance(writtenEnd: Offset, synced: boolean): void {
     this.#writtenEnd = writtenEnd;
     this.#state.cache.writtenUpTo(writtenEnd);

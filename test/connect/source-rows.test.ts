@@ -192,35 +192,53 @@ it("has a listed column in every change around its rename and its replacement", 
   );
 });
 
-it("copies no secret that had a listed column's name, and goes on after a rename that is undone", async () => {
-  const migrations = {
-    masked: "ALTER TABLE $t DROP card; ALTER TABLE $t RENAME a TO card",
-    replaced: "ALTER TABLE $t DROP card, ADD card text",
-    undone: "ALTER TABLE $t RENAME a TO b; UPDATE $t SET b = 'y'; ALTER TABLE $t RENAME b TO a",
+it("copies no secret and omits no listed value of a backlog, whatever the file lists afterwards", async () => {
+  // The migration, the file's new list, and the records of a row that was written before it.
+  const cases = {
+    masked: ["DROP card; RENAME a TO card", ["card"], ['"a":"x"', '"card":"x"']],
+    replaced: ["DROP card, ADD card text", ["a", "card"], ['"a":"x","card":null']],
+    unlisted: ["DROP card", undefined, ['"a":"x","b":"y"']],
+    switched: ["ADD c int", ["b"], ['"b":"y"']],
   };
-  const lists = { masked: ["id", "card"], replaced: ["id", "a", "card"], undone: ["id", "a"] };
-  const tables = Object.keys(migrations);
+  const tables = Object.keys(cases);
   const test = await sourceCase(
     world,
     tables
-      .map((table) => `CREATE TABLE ${table} (id int PRIMARY KEY, card text, a text);`)
+      .map((table) => `CREATE TABLE ${table} (id int PRIMARY KEY, card text, a text, b text);`)
       .join(""),
     { tables: tables.map((table) => ({ table, columns: ["id", "a"] })) },
   );
   await (await test.follow()).stop();
-  for (const [table, sql] of Object.entries(migrations))
-    await test.sql(`INSERT INTO $t VALUES (1, 'secret', 'x'); ${sql}`.replaceAll("$t", table));
-  test.describe({ tables: Object.entries(lists).map(([table, columns]) => ({ table, columns })) });
+  const entries = Object.entries(cases);
+  for (const [table, [sql]] of entries) {
+    await test.sql(`INSERT INTO ${table} VALUES (1, 'secret', 'x', 'y')`);
+    await test.sql(sql.replace(/^|; /g, `$&ALTER TABLE ${table} `));
+  }
+  test.describe({
+    tables: entries.map(([table, [, list]]) => ({ table, columns: list && ["id", ...list] })),
+  });
   const run = await test.follow();
-  await test.untilLines(run, "undone", 2);
-  await run.until("it warns", () => run.stderr.includes('"public"."undone" were skipped'));
-  const values = async (table: string) =>
-    (await test.records(table)).map(({ value }) => `${value}`);
-  expect(await Promise.all(tables.map(values))).toEqual([
-    ['{"id":1,"a":"x"}', '{"id":1,"card":"x"}'],
-    ['{"id":1,"a":"x"}', '{"id":1,"a":"x","card":null}'],
-    ['{"id":1,"a":"x"}', '{"id":1,"a":"y"}'],
-  ]);
+  await run.until("it warns", () => run.stderr.includes('"public"."replaced" were skipped'));
+  expect(run.stderr.match(/were skipped/g)).toHaveLength(1);
+  for (const [table, [, , rows]] of entries)
+    expect((await test.records(table)).map(({ value }) => `${value}`)).toEqual(
+      rows.map((fields) => `{"id":1,${fields}}`),
+    );
+});
+
+it("writes no snapshot without a listed column that is renamed while it waits", async () => {
+  const schema = `CREATE TABLE items (id int PRIMARY KEY, a text); INSERT INTO items VALUES (1, 'x')`;
+  const test = await sourceCase(world, schema, {
+    tables: [{ table: "items", columns: ["id", "a"] }],
+  });
+  const run = await test.follow();
+  const open = await test.session();
+  await open.query("BEGIN; SELECT pg_current_xact_id()");
+  await test.sql("VACUUM FULL items");
+  await run.until("it waits", () => run.stderr.split("taking a snapshot").length > 2);
+  await open.query("ALTER TABLE items RENAME a TO b; COMMIT");
+  await run.until("it stops", () => run.stderr.includes("CONNECTOR_STOPPED"));
+  expect(await test.lines("items")).toEqual(['{"id":1} {"id":1,"a":"x"}']);
 });
 
 it("stops at a table that inherits from a listed one, until it is listed too", async () => {

@@ -3,8 +3,8 @@ import { type Client, escapeIdentifier } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, isAnyNew, readColumns, TypeNames } from "./catalog.ts";
-import { fieldFacts, partFact } from "./core/facts.ts";
-import { listedNames, type NumberedColumn } from "./core/listed-columns.ts";
+import { fieldFacts, partFact, type TableState } from "./core/facts.ts";
+import { listedNames, type NumberedColumn, withLeftOut } from "./core/listed-columns.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -44,7 +44,7 @@ type Route = { readonly wanted: WantedTable; readonly shape: RowShape | undefine
 
 interface Described {
   readonly columns: readonly TypedColumn[];
-  /** The table's columns in the catalog, if the file lists some. */
+  /** The table's columns in the catalog, no earlier than the description. */
   readonly now: readonly NumberedColumn[];
 }
 
@@ -118,12 +118,13 @@ export class Tables {
     const { client, state } = this.#options;
     const wanted = this.#wanted(oid);
     await this.#visibility.reach(xid);
-    this.#described.set(oid, {
-      columns: await this.#types.of(columns),
-      now: wanted?.columns ? await readColumns(client, oid) : [],
-    });
+    const now = await readColumns(client, oid);
+    this.#described.set(oid, { columns: await this.#types.of(columns), now });
     this.#routes.delete(oid);
     if (wanted?.topic === undefined) return;
+    const claim = state.get(keyOf(wanted))!;
+    const known = claim.columns && withLeftOut(claim.columns, now, wanted.columns);
+    if (known !== claim.columns) state.set(keyOf(wanted), { ...claim, columns: known });
     if (!logsWholeRows) this.#partlyLogged.add(wanted);
     // TRUNCATE keeps the file of a partition that its own transaction has created, so no fact shows it.
     if (!logsWholeRows || (partitions.length > 0 && (await isAnyNew(client, partitions, xid))))
@@ -144,7 +145,10 @@ export class Tables {
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
     if (shape === undefined) {
-      this.#skip(wanted, "they are from a migration in which a listed column had another name");
+      this.#skip(
+        wanted,
+        "a listed column had an unknown name then, or one that a column left out has had",
+      );
     } else if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
@@ -180,8 +184,11 @@ export class Tables {
       return;
     const { key, oid } = table;
     const columns = copiedColumns(wanted, table, found.server.version);
-    const copied = wanted.columns && columns.map(({ name, number }) => ({ name, number }));
-    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], copied };
+    // A migration has renamed or dropped one since the survey, and the next survey stops at that.
+    if (wanted.columns?.some((name) => columns.every((each) => each.name !== name))) return;
+    const atSnapshot = table.columns.map(({ name, number }) => ({ name, number }));
+    const known = withLeftOut({ atSnapshot, leftOut: [] }, atSnapshot, wanted.columns);
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], columns: known };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
     const estimate = leaves.reduce((sum, { estimatedRows }) => sum + estimatedRows, 0);
@@ -250,22 +257,11 @@ export class Tables {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const { columns, now } = this.#described.get(oid)!;
+      const { columns } = this.#described.get(oid)!;
       const keyForm = keyFormOf(columns, stored.key);
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));
-      const names = columns.map(({ name }) => name);
-      const { columns: file } = wanted;
-      const { copied } = stored;
-      const only = file && copied ? listedNames(names, { copied, file, now }) : (file ?? names);
-      // With the new name in the file, the change can be copied after all.
-      const missing = only
-        ? undefined
-        : file?.find((name) => now.every((each) => each.name !== name));
-      if (missing !== undefined && now.length > 0)
-        throw stopped(
-          `${stored.name} no longer has the column ${escapeIdentifier(missing)}. In columns, give its new name, or remove it`,
-        );
+      const only = copiedNames(wanted, stored, this.#described.get(oid)!);
       const shape =
         only && new RowShape(columns, { key: stored.key, only, format: settings.format });
       route = { wanted, shape };
@@ -273,4 +269,22 @@ export class Tables {
     this.#routes.set(oid, route);
     return route;
   }
+}
+
+/** Undefined if the described changes cannot be copied. Throws if an edit of the file would let them be. */
+function copiedNames(
+  wanted: WantedTable,
+  { columns: known = { atSnapshot: [], leftOut: [] }, name: table }: TableState,
+  { columns, now }: Described,
+): string[] | undefined {
+  const names = columns.map(({ name }) => name);
+  if (wanted.columns === undefined && known.leftOut.length === 0) return names;
+  // A file that no longer has a list does not mean a secret that has been dropped since.
+  const file = wanted.columns ?? (now.length > 0 ? now : known.atSnapshot).map(({ name }) => name);
+  const found = listedNames(names, { ...known, file, now });
+  const missing = file.find((name) => now.every((each) => each.name !== name));
+  if (found !== undefined || missing === undefined || now.length === 0) return found;
+  throw stopped(
+    `${table} no longer has the column ${escapeIdentifier(missing)}. In columns, give its new name, or remove it`,
+  );
 }

@@ -196,9 +196,14 @@ it("copies no secret and omits no listed value of a backlog, whatever the file l
   // The migration, the file's new list, and the records of a row that was written before it.
   const cases = {
     masked: ["DROP card; RENAME a TO card", ["card"], ['"a":"x"', '"card":"x"']],
-    replaced: ["DROP card, ADD card text", ["a", "card"], ['"a":"x","card":null']],
-    unlisted: ["DROP card", undefined, ['"a":"x","b":"y"']],
-    switched: ["ADD c int", ["b"], ['"b":"y"']],
+    replaced: ["DROP card, ADD card text", ["a", "card"], ['"a":"x"', '"a":"x","card":null']],
+    hashed: [
+      "ALTER card TYPE text USING left(card, 1); RENAME card TO c",
+      ["c", "a"],
+      ['"a":"x"', '"c":"s","a":"x"'],
+    ],
+    unlisted: ["DROP card", undefined, ['"a":"x"', '"a":"x","b":"y"']],
+    switched: ["ADD c int", ["b"], ['"a":"x"', '"b":"y"']],
   };
   const tables = Object.keys(cases);
   const test = await sourceCase(
@@ -217,13 +222,26 @@ it("copies no secret and omits no listed value of a backlog, whatever the file l
   test.describe({
     tables: entries.map(([table, [, list]]) => ({ table, columns: list && ["id", ...list] })),
   });
-  const run = await test.follow();
-  await run.until("it warns", () => run.stderr.includes('"public"."replaced" were skipped'));
-  expect(run.stderr.match(/were skipped/g)).toHaveLength(1);
+  await test.follow();
   for (const [table, [, , rows]] of entries)
     expect((await test.records(table)).map(({ value }) => `${value}`)).toEqual(
       rows.map((fields) => `{"id":1,${fields}}`),
     );
+});
+
+it("warns of the changes from while a listed column had another name", async () => {
+  const schema = `CREATE TABLE items (id int PRIMARY KEY, a text); INSERT INTO items VALUES (1, 'x')`;
+  const test = await sourceCase(world, schema, {
+    tables: [{ table: "items", columns: ["id", "a"] }],
+  });
+  await (await test.follow()).stop();
+  await test.sql(
+    "ALTER TABLE items RENAME a TO b; UPDATE items SET b = 'y'; UPDATE items SET b = 'z'; ALTER TABLE items RENAME b TO a",
+  );
+  const run = await test.follow();
+  await run.until("it warns", () => run.stderr.includes('"public"."items" were skipped'));
+  await test.untilEqual(run, "items");
+  expect(await test.lines("items")).toEqual(["x", "z"].map((a) => `{"id":1} {"id":1,"a":"${a}"}`));
 });
 
 it("writes no snapshot without a listed column that is renamed while it waits", async () => {

@@ -4,7 +4,7 @@ import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, isAnyNew, readColumns, TypeNames } from "./catalog.ts";
 import { fieldFacts, partFact, type TableState } from "./core/facts.ts";
-import { listedNames, type NumberedColumn, withLeftOut } from "./core/listed-columns.ts";
+import { listedNames, type NumberedColumn } from "./core/listed-columns.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -122,9 +122,6 @@ export class Tables {
     this.#described.set(oid, { columns: await this.#types.of(columns), now });
     this.#routes.delete(oid);
     if (wanted?.topic === undefined) return;
-    const claim = state.get(keyOf(wanted))!;
-    const known = claim.columns && withLeftOut(claim.columns, now, wanted.columns);
-    if (known !== claim.columns) state.set(keyOf(wanted), { ...claim, columns: known });
     if (!logsWholeRows) this.#partlyLogged.add(wanted);
     // TRUNCATE keeps the file of a partition that its own transaction has created, so no fact shows it.
     if (!logsWholeRows || (partitions.length > 0 && (await isAnyNew(client, partitions, xid))))
@@ -145,10 +142,7 @@ export class Tables {
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
     if (shape === undefined) {
-      this.#skip(
-        wanted,
-        "a listed column had an unknown name then, or one that a column left out has had",
-      );
+      this.#skip(wanted, "a listed column was missing in them, or could not be told from another");
     } else if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
@@ -186,9 +180,8 @@ export class Tables {
     const columns = copiedColumns(wanted, table, found.server.version);
     // A migration has renamed or dropped one since the survey, and the next survey stops at that.
     if (wanted.columns?.some((name) => columns.every((each) => each.name !== name))) return;
-    const atSnapshot = table.columns.map(({ name, number }) => ({ name, number }));
-    const known = withLeftOut({ atSnapshot, leftOut: [] }, atSnapshot, wanted.columns);
-    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], columns: known };
+    const copied = wanted.columns && columns.map(({ name, number }) => ({ name, number }));
+    const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], copied };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
     const estimate = leaves.reduce((sum, { estimatedRows }) => sum + estimatedRows, 0);
@@ -273,16 +266,15 @@ export class Tables {
 
 /** Undefined if the described changes cannot be copied. Throws if an edit of the file would let them be. */
 function copiedNames(
-  wanted: WantedTable,
-  { columns: known = { atSnapshot: [], leftOut: [] }, name: table }: TableState,
+  { columns: file }: WantedTable,
+  { copied, name: table }: TableState,
   { columns, now }: Described,
-): string[] | undefined {
-  const names = columns.map(({ name }) => name);
-  if (wanted.columns === undefined && known.leftOut.length === 0) return names;
-  // A file that no longer has a list does not mean a secret that has been dropped since.
-  const file = wanted.columns ?? (now.length > 0 ? now : known.atSnapshot).map(({ name }) => name);
-  const found = listedNames(names, { ...known, file, now });
-  const missing = file.find((name) => now.every((each) => each.name !== name));
+): readonly string[] | undefined {
+  const found = listedNames(
+    columns.map(({ name }) => name),
+    { copied, file, now },
+  );
+  const missing = file?.find((name) => now.every((each) => each.name !== name));
   if (found !== undefined || missing === undefined || now.length === 0) return found;
   throw stopped(
     `${table} no longer has the column ${escapeIdentifier(missing)}. In columns, give its new name, or remove it`,

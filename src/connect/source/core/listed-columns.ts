@@ -1,7 +1,7 @@
 /**
- * Finds the file's `columns` in a change, which may be older than the file. Each is taken under its name, or else
- * under the one that it had at the last snapshot. A name that a column left out has had counts only once the
- * listed column's own former name has gone.
+ * Which columns of a change are copied. An edit of `columns` takes effect with the next snapshot, because the file
+ * says nothing of older changes, in which a listed name may stand for a secret. Until then the columns of the last
+ * snapshot are copied, each under its name or its listed new one. An edit that only removes columns applies at once.
  */
 
 export interface NumberedColumn {
@@ -9,51 +9,32 @@ export interface NumberedColumn {
   readonly number: number;
 }
 
-export interface KnownColumns {
-  /** All that the table had at its last snapshot. */
-  readonly atSnapshot: readonly NumberedColumn[];
-  /** Those that `columns` has left out since then, under each name that they have had. */
-  readonly leftOut: readonly NumberedColumn[];
-}
-
-export interface Lists extends KnownColumns {
-  readonly file: readonly string[];
+export interface Lists {
+  /** Undefined stands for all columns, here and in `copied`. */
+  readonly file: readonly string[] | undefined;
+  /** What the last snapshot copied. */
+  readonly copied: readonly NumberedColumn[] | undefined;
   /** The table's columns, no earlier than the change. */
   readonly now: readonly NumberedColumn[];
 }
 
-/** Undefined if the record would lack a listed value, or could show a column that was left out. */
+/** Undefined if the record would lack a listed value, or if that could be either of two columns. */
 export function listedNames(
   described: readonly string[],
-  { atSnapshot, file, leftOut, now }: Lists,
-): string[] | undefined {
+  { copied, file, now }: Lists,
+): readonly string[] | undefined {
+  const has = (name: string | undefined): name is string => described.includes(name!);
+  if (copied === undefined || file?.every((name) => copied.some((each) => each.name === name)))
+    return (file ?? described).every(has) ? (file ?? described) : undefined;
+  const listed = file ?? now.map(({ name }) => name);
   const found: string[] = [];
-  for (const name of file) {
-    const number = now.find((each) => each.name === name)?.number;
-    const former = atSnapshot.find((each) => each.number === number)?.name;
-    let candidates = [name, former];
-    if (leftOut.some((each) => each.name === name && each.number !== number)) {
-      const isFormerUnused = former !== undefined && now.every((each) => each.name !== former);
-      candidates = isFormerUnused ? [former, name] : [];
-    }
-    const taken = candidates.find((each) => each !== undefined && described.includes(each));
+  for (const { name, number } of copied) {
+    const newName = now.find((each) => each.number === number && listed.includes(each.name))?.name;
+    const isTakenOver = !listed.includes(name) && now.some((each) => each.name === name);
+    if (isTakenOver && has(name) && has(newName)) return undefined;
+    const taken = [name, newName].find(has);
     if (taken !== undefined) found.push(taken);
-    else if (former !== undefined || described.includes(name)) return undefined;
-    else if (atSnapshot.some((each) => each.name === name)) return undefined;
+    else if (listed.includes(name) || newName !== undefined) return undefined;
   }
   return found;
-}
-
-/** Adds the columns that the file does not list. Returns the same object if there are no new ones. */
-export function withLeftOut(
-  known: KnownColumns,
-  now: readonly NumberedColumn[],
-  file: readonly string[] | undefined,
-): KnownColumns {
-  const added = now.filter(
-    ({ name, number }) =>
-      file?.includes(name) === false &&
-      !known.leftOut.some((each) => each.name === name && each.number === number),
-  );
-  return added.length === 0 ? known : { ...known, leftOut: [...known.leftOut, ...added] };
 }

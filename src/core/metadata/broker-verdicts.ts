@@ -58,6 +58,7 @@ class Round {
   /** The broker was silent, fenced or at a failed link for a part of the round. */
   isDisturbed = false;
   hasHung = false;
+  wasFenced = false;
 
   addLoad({ cpuPercent, uplink }: PeerReport): void {
     this.samplesCount++;
@@ -114,6 +115,14 @@ export class BrokerVerdicts {
   /** The broker is fenced for a hung disk. Its peers cannot time it, but the round counts as slow. */
   onHungDisk(id: BrokerId): void {
     this.#historyOf(id).round.hasHung = true;
+  }
+
+  /**
+   * Its peers cannot time a fenced broker. One whose pauses just exceed the session timeout would otherwise
+   * return to every ISR after each, and stall the writes again.
+   */
+  onFenced(id: BrokerId): void {
+    this.#historyOf(id).round.wasFenced = true;
   }
 
   /** Takes one sample of the reports. `registered` are all brokers that can hold partitions. */
@@ -245,6 +254,7 @@ export class BrokerVerdicts {
       return loadOf(own) >= busyTimes * usual;
     };
     const { backlog, cpuPercent, samplesCount, sentBytesPerSecond } = own.round;
+    if (samplesCount === 0) return undefined;
     const usesCpu = cpuPercent >= busyCpuPercent * samplesCount;
     if (usesCpu && exceeds("cpuPercent", (others.length - 1) >> 1)) return "cpu";
     if (sentBytesPerSecond < busyBytesPerSecond * samplesCount) return undefined;
@@ -283,10 +293,12 @@ function goodRoundsNeeded({ timesCount }: SetAsideBroker): number {
 }
 
 function slownessIn(
-  { waits, samplesCount, hasHung }: Round,
+  { waits, samplesCount, hasHung, wasFenced }: Round,
   thresholdMs: number,
   busy?: Busy,
 ): Finding | undefined {
+  if (wasFenced && !hasHung && busy !== "cpu")
+    return { cause: "response", reason: "it keeps being fenced" };
   // One long pause is left to the session timeout.
   if (samplesCount === 0) return undefined;
   if (hasHung && busy !== "cpu") return { cause: "disk", reason: "its disk keeps hanging" };

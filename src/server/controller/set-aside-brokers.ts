@@ -33,6 +33,7 @@ export class SetAsideBrokers {
   readonly #ports: Ports;
   readonly #options: SetAsideBrokersOptions;
   readonly #verdicts: BrokerVerdicts;
+  #unfenced: readonly BrokerId[] = [];
   #scanAtMs = 0;
   /** The log's last entry at that time. It is replaced once it is committed. */
   #awaited = { index: 0, sinceMs: 0 };
@@ -72,6 +73,9 @@ export class SetAsideBrokers {
     for (const { brokerId: id, disk } of heartbeats()) {
       if (disk?.stuck && active.image.brokers.get(id)?.fenced) this.#verdicts.onHungDisk(id);
     }
+    const isFenced = (id: BrokerId): boolean => active.image.brokers.get(id)?.fenced === true;
+    for (const id of this.#unfenced.filter(isFenced)) this.#verdicts.onFenced(id);
+    this.#unfenced = registered.filter((id) => !isFenced(id));
     this.#verdicts.observe(registered, this.#live(now.monotonicMs), now);
     this.#report(before, this.all);
     if (this.all.some(({ brokerId }) => brokerId === config.nodeId)) this.#resignIfStuck();

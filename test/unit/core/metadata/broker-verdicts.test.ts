@@ -159,3 +159,17 @@ test("a disk that hangs again and again is set aside", () => {
   }
   expect(verdicts.setAside).toMatchObject([{ brokerId: 3, cause: "disk", sinceMs: 20_000 }]);
 });
+
+test.each([
+  [1, []],
+  [5, [3]],
+])("in %d fencings of a broker that is never heard for long, sets aside %j", (count, expected) => {
+  const verdicts = new BrokerVerdicts(50, 0);
+  const report = { waits: [], unreachable: [], cpuPercent: 0 };
+  const live = new Map([1, 2].map((id) => [id, { incarnationId: "first", report }]));
+  for (let second = 1; second <= 40; second++) {
+    if (second % 5 === 1 && second < 5 * count) verdicts.onFenced(3);
+    verdicts.observe([1, 2, 3], live, { monotonicMs: 1_000 * second, wallMs: 0 });
+  }
+  expect(verdicts.setAside.map(({ brokerId }) => brokerId)).toEqual(expected);
+});

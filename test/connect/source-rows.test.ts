@@ -192,7 +192,7 @@ it("has a listed column in every change around its rename and its replacement", 
   );
 });
 
-it("copies no secret and omits no listed value of a backlog, whatever the file lists afterwards", async () => {
+it("copies no secret of a backlog, whatever the file lists afterwards", async () => {
   // The migration, the file's new list, and the records of a row that was written before it.
   const cases = {
     masked: ["DROP card; RENAME a TO card", ["card"], ['"a":"x"', '"card":"x"']],
@@ -203,7 +203,7 @@ it("copies no secret and omits no listed value of a backlog, whatever the file l
       ['"a":"x"', '"c":"s","a":"x"'],
     ],
     unlisted: ["DROP card", undefined, ['"a":"x"', '"a":"x","b":"y"']],
-    switched: ["ADD c int", ["b"], ['"a":"x"', '"b":"y"']],
+    grown: ["ADD c int", ["a", "b"], ['"a":"x"', '"a":"x","b":"y"']],
   };
   const tables = Object.keys(cases);
   const test = await sourceCase(
@@ -222,11 +222,28 @@ it("copies no secret and omits no listed value of a backlog, whatever the file l
   test.describe({
     tables: entries.map(([table, [, list]]) => ({ table, columns: list && ["id", ...list] })),
   });
-  await test.follow();
+  const run = await test.follow();
+  await run.until("it warns", () =>
+    run.stderr.includes('"grown" before its new snapshot lack the newly listed b'),
+  );
   for (const [table, [, , rows]] of entries)
     expect((await test.records(table)).map(({ value }) => `${value}`)).toEqual(
       rows.map((fields) => `{"id":1,${fields}}`),
     );
+});
+
+it("takes a snapshot after an edit of the file that is undone before its own", async () => {
+  const schema = `CREATE TABLE items (id int PRIMARY KEY, a text);
+    CREATE TABLE huge (id int PRIMARY KEY, a text); INSERT INTO huge VALUES (1, repeat('x', 16000000))`;
+  const test = await sourceCase(world, schema, { tables: ["items"] });
+  await (await test.follow()).stop();
+  await test.sql("INSERT INTO items VALUES (1, 'x')");
+  // The connector writes the backlog, and stops in the other table's snapshot.
+  test.describe({ tables: ["huge", { table: "items", columns: ["id"] }] });
+  await test.refusal();
+  expect(await test.lines("items")).toEqual(['{"id":1} {"id":1}']);
+  test.describe({ tables: [{ table: "huge", columns: ["id"] }, "items"] });
+  await test.untilEqual(await test.follow(), "items");
 });
 
 it("warns of the changes from while a listed column had another name", async () => {

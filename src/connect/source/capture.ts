@@ -15,6 +15,7 @@ import { Replication } from "./replication.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import {
+  copiedOf,
   factsOf,
   keyOf,
   lostMessage,
@@ -127,14 +128,23 @@ export class Capture {
       const { facts, verdict } = this.#judge(wanted, found);
       const key = keyOf(wanted);
       const [name, stored] = [quoteTable(wanted), state.get(key)];
-      const { keyForm, oid } = found.tables.get(name)!;
+      const table = found.tables.get(name)!;
+      const { keyForm, oid } = table;
       const partitionsCount =
         found.topics.find((each) => each.name === wanted.topic)?.partitions.length ?? 0;
       const isSameTable = stored?.oid === oid || stored?.name === name;
       // This claims the topic in a commit before its first records, which stay in the log if they are aborted.
       if (!isSameTable || stored.keyForm !== keyForm || stored.partitionsCount !== partitionsCount)
         state.set(key, { oid, name, keyForm, partitionsCount, key: [], facts: [] });
-      if (verdict === "grown") state.set(key, { ...state.get(key)!, facts: [...facts.keys()] });
+      const claim = state.get(key)!;
+      // The file may be changed back before the snapshot, after some changes were written by its rules.
+      if (verdict === "stale") state.set(key, { ...claim, facts: [] });
+      if (verdict === "grown")
+        state.set(key, {
+          ...claim,
+          facts: [...facts.keys()],
+          copied: copiedOf(wanted, table, found),
+        });
     }
     return found;
   }

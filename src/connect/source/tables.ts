@@ -12,7 +12,14 @@ import { copiedColumns } from "./requirements.ts";
 import { keyFormOf, RowShape, type TypedColumn } from "./row-shape.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
-import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey } from "./survey.ts";
+import {
+  copiedOf,
+  factsOf,
+  keyMessage,
+  keyOf,
+  type SourceSettings,
+  type Survey,
+} from "./survey.ts";
 import { type Origin, type Pause, TableTopic } from "./table-topic.ts";
 import { Visibility } from "./visibility.ts";
 import type { Writer } from "./writer.ts";
@@ -50,7 +57,7 @@ interface Described {
 
 export class Tables {
   readonly writer: Writer;
-  /** Which changes this attempt has skipped. */
+  /** Which changes this attempt has skipped, or written without a column. */
   readonly warnings: Set<string> = new Set();
   readonly #options: TablesOptions;
   readonly #types: TypeNames;
@@ -180,7 +187,7 @@ export class Tables {
     const columns = copiedColumns(wanted, table, found.server.version);
     // A migration has renamed or dropped one since the survey, and the next survey stops at that.
     if (wanted.columns?.some((name) => columns.every((each) => each.name !== name))) return;
-    const copied = wanted.columns && columns.map(({ name, number }) => ({ name, number }));
+    const copied = copiedOf(wanted, table, found);
     const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], copied };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
@@ -223,12 +230,17 @@ export class Tables {
 
   /** A value from anywhere else could make a row that never existed, or show a secret. */
   #skip(wanted: WantedTable, reason: string): void {
-    const { context, state } = this.#options;
+    const { state } = this.#options;
     if (state.get(keyOf(wanted))!.facts.length > 0) this.#askForSnapshot(wanted);
-    this.warnings.add(
+    this.#warn(
       `changes of ${quoteTable(wanted)} were skipped: ${reason}. A snapshot writes those rows as they are now`,
     );
-    if (context.progress.warnings.length === 0) context.progress.warnings = [...this.warnings];
+  }
+
+  #warn(text: string): void {
+    const { progress } = this.#options.context;
+    this.warnings.add(text);
+    if (progress.warnings.length === 0) progress.warnings = [...this.warnings];
   }
 
   #askForSnapshot(wanted: WantedTable): void {
@@ -255,6 +267,13 @@ export class Tables {
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));
       const only = copiedNames(wanted, stored, this.#described.get(oid)!);
+      const waiting = columns.filter(
+        ({ name }) => (wanted.columns?.includes(name) ?? true) && only?.includes(name) === false,
+      );
+      if (waiting.length > 0)
+        this.#warn(
+          `the changes of ${stored.name} before its new snapshot lack the newly listed ${waiting.map(({ name }) => name).join(", ")}`,
+        );
       const shape =
         only && new RowShape(columns, { key: stored.key, only, format: settings.format });
       route = { wanted, shape };
@@ -267,7 +286,7 @@ export class Tables {
 /** Undefined if the described changes cannot be copied. Throws if an edit of the file would let them be. */
 function copiedNames(
   { columns: file }: WantedTable,
-  { copied, name: table }: TableState,
+  { copied = { columns: [], isAll: true }, name: table }: TableState,
   { columns, now }: Described,
 ): readonly string[] | undefined {
   const found = listedNames(

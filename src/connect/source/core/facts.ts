@@ -3,7 +3,7 @@
  * attached partition. Each leaves a trace in the catalog, so the connector stores the *facts* under which
  * a topic last equalled its table, and compares the two again when one goes or a harmful one comes.
  */
-import type { NumberedColumn } from "./listed-columns.ts";
+import type { Copied } from "./listed-columns.ts";
 import type { Column } from "./pgoutput.ts";
 
 /** Each fact, and whether it can appear without changing a row, as a new column of nulls does. */
@@ -21,8 +21,8 @@ export interface TableState {
   readonly key: readonly string[];
   /** Empty while nothing is known of the topic's rows. */
   readonly facts: readonly string[];
-  /** The columns of the last snapshot, if the file listed them. */
-  readonly copied?: readonly NumberedColumn[] | undefined;
+  /** Absent before the first snapshot. */
+  readonly copied?: Copied | undefined;
 }
 
 /**

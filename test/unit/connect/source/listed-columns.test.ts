@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
 import { listedNames } from "../../../../src/connect/source/core/listed-columns.ts";
 
-/** A column's number is its place, and `-` is one that was dropped or left out. */
+/** A column's number is its place, and `-` is one that was dropped or left out. `*` says that the file had no list. */
 const columns = (text: string) =>
-  text.split(" ").flatMap((name, at) => (name === "-" ? [] : { name, number: at + 1 }));
+  text.split(" ").flatMap((name, at) => (/[-*]/.test(name) ? [] : { name, number: at + 1 }));
 
 it.each([
   // What happened, the snapshot's columns, the table's now, the file's, the change's, and those that are copied.
@@ -22,12 +22,17 @@ it.each([
   ["a new column takes a secret's name", "id", "id - s", "id s", "id s", "id"],
   ["a secret is hashed and renamed", "id", "id hash", "id hash", "id s", "id"],
   ["the file removes a column", "id a", "id a", "id", "id a", "id"],
-  ["the file exchanges a column", "id a", "id a b", "id b", "id a b", "id a"],
+  ["the file exchanges a column", "id a", "id a b", "id b", "id a b", "id"],
+  ["a secret takes a name that leaves the file", "id a", "id - a c", "id c", "id a c", "id"],
+  ["the file removes one and renames one", "id a b", "id a c", "id c", "id a c", "id c"],
   ["the file drops its list", "id a", "id a - g", undefined, "id a s", "id a"],
-  ["the file gets a list", undefined, "id a s", "id a", "id a s", "id a"],
-  ["the file gets a list after a rename", undefined, "id b", "id b", "id a", undefined],
-  ["there is no list", undefined, "id b", undefined, "id a", "id a"],
-])("%s", (_, copied, now, file, change, expected) => {
-  const lists = { copied: copied && columns(copied), now: columns(now), file: file?.split(" ") };
+  ["the file gets a list", "id a *", "id a s", "id a", "id a s", "id a"],
+  ["it gets a list after a rename", "id a *", "id b", "id b", "id a", "id a"],
+  ["it gets a list before a column exists", "id *", "id b", "id b", "id", "id"],
+  ["it gets a list after a column exists", "id *", "id b", "id b", "id b", "id b"],
+  ["there is no list", "id a *", "id b", undefined, "id a", "id a"],
+])("%s", (_, before, now, file, change, expected) => {
+  const copied = { columns: columns(before), isAll: before.endsWith("*") };
+  const lists = { copied, now: columns(now), file: file?.split(" ") };
   expect(listedNames(change.split(" "), lists)?.join(" ")).toBe(expected);
 });

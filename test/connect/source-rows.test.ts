@@ -195,7 +195,7 @@ it("has a listed column in every change around its rename and its replacement", 
 it("copies no secret of a backlog, whatever the file lists afterwards", async () => {
   // The migration, the file's new list, and the records of a row that was written before it.
   const cases = {
-    masked: ["DROP card; RENAME a TO card", ["card"], ['"a":"x"', '"card":"x"']],
+    masked: ["DROP card; RENAME a TO card", ["card"], ['"card":"x"']],
     replaced: ["DROP card, ADD card text", ["a", "card"], ['"a":"x"', '"a":"x","card":null']],
     hashed: [
       "ALTER card TYPE text USING left(card, 1); RENAME card TO c",
@@ -224,7 +224,7 @@ it("copies no secret of a backlog, whatever the file lists afterwards", async ()
   });
   const run = await test.follow();
   await run.until("it warns", () =>
-    run.stderr.includes('"grown" before its new snapshot lack the newly listed b'),
+    run.stderr.includes('"grown" before its new snapshot lack a newly listed column'),
   );
   for (const [table, [, , rows]] of entries)
     expect((await test.records(table)).map(({ value }) => `${value}`)).toEqual(

@@ -15,7 +15,6 @@ import { Replication } from "./replication.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
 import {
-  copiedOf,
   factsOf,
   keyOf,
   lostMessage,
@@ -128,8 +127,7 @@ export class Capture {
       const { facts, verdict } = this.#judge(wanted, found);
       const key = keyOf(wanted);
       const [name, stored] = [quoteTable(wanted), state.get(key)];
-      const table = found.tables.get(name)!;
-      const { keyForm, oid } = table;
+      const { keyForm, oid } = found.tables.get(name)!;
       const partitionsCount =
         found.topics.find((each) => each.name === wanted.topic)?.partitions.length ?? 0;
       const isSameTable = stored?.oid === oid || stored?.name === name;
@@ -139,12 +137,7 @@ export class Capture {
       const claim = state.get(key)!;
       // The file may be changed back before the snapshot, after some changes were written by its rules.
       if (verdict === "stale") state.set(key, { ...claim, facts: [] });
-      if (verdict === "grown")
-        state.set(key, {
-          ...claim,
-          facts: [...facts.keys()],
-          copied: copiedOf(wanted, table, found),
-        });
+      if (verdict === "grown") state.set(key, { ...claim, facts: [...facts.keys()] });
     }
     return found;
   }

@@ -13,7 +13,6 @@ import {
   readTables,
 } from "./catalog.ts";
 import { type Facts, fieldFacts, partFact, type TableState } from "./core/facts.ts";
-import type { Copied } from "./core/listed-columns.ts";
 import { whyNotContinue } from "./core/position.ts";
 import type { WantedTable } from "./format.ts";
 import {
@@ -147,14 +146,6 @@ export async function stateFindings(
 
 export function keyMessage({ topic }: WantedTable, stored: TableState, keyForm: string): string {
   return `the primary key of ${stored.name} is now (${keyForm}), but the keys in ${topic} are (${stored.keyForm}). ${START_ANEW}`;
-}
-
-export function copiedOf(wanted: WantedTable, table: CatalogTable, { server }: Survey): Copied {
-  const columns = copiedColumns(wanted, table, server.version);
-  return {
-    columns: columns.map(({ name, number }) => ({ name, number })),
-    isAll: wanted.columns === undefined,
-  };
 }
 
 /** `table` may be older than the survey, as a snapshot sees it. */

@@ -12,14 +12,7 @@ import { copiedColumns } from "./requirements.ts";
 import { keyFormOf, RowShape, type TypedColumn } from "./row-shape.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { SourceState } from "./state.ts";
-import {
-  copiedOf,
-  factsOf,
-  keyMessage,
-  keyOf,
-  type SourceSettings,
-  type Survey,
-} from "./survey.ts";
+import { factsOf, keyMessage, keyOf, type SourceSettings, type Survey } from "./survey.ts";
 import { type Origin, type Pause, TableTopic } from "./table-topic.ts";
 import { Visibility } from "./visibility.ts";
 import type { Writer } from "./writer.ts";
@@ -187,7 +180,10 @@ export class Tables {
     const columns = copiedColumns(wanted, table, found.server.version);
     // A migration has renamed or dropped one since the survey, and the next survey stops at that.
     if (wanted.columns?.some((name) => columns.every((each) => each.name !== name))) return;
-    const copied = copiedOf(wanted, table, found);
+    const copied = {
+      columns: columns.map(({ name, number }) => ({ name, number })),
+      isAll: wanted.columns === undefined,
+    };
     const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], copied };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
@@ -262,18 +258,18 @@ export class Tables {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const { columns } = this.#described.get(oid)!;
+      const { columns, now } = this.#described.get(oid)!;
       const keyForm = keyFormOf(columns, stored.key);
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));
       const only = copiedNames(wanted, stored, this.#described.get(oid)!);
-      const waiting = columns.filter(
-        ({ name }) => (wanted.columns?.includes(name) ?? true) && only?.includes(name) === false,
-      );
-      if (waiting.length > 0)
-        this.#warn(
-          `the changes of ${stored.name} before its new snapshot lack the newly listed ${waiting.map(({ name }) => name).join(", ")}`,
-        );
+      const isUnfiltered = wanted.columns === undefined && stored.copied?.isAll !== false;
+      if (
+        !isUnfiltered &&
+        only !== undefined &&
+        only.length < new Set<unknown>(wanted.columns ?? now).size
+      )
+        this.#warn(`changes of ${stored.name} before its new snapshot lack a newly listed column`);
       const shape =
         only && new RowShape(columns, { key: stored.key, only, format: settings.format });
       route = { wanted, shape };

@@ -30,21 +30,21 @@ export function listedNames(
 ): readonly string[] | undefined {
   if (file === undefined && copied.isAll) return described;
   const has = (name: string | undefined): name is string => described.includes(name!);
+  const listed = file ?? (now.length > 0 ? now : copied.columns).map(({ name }) => name);
   const found: string[] = [];
-  for (const name of file ?? (now.length > 0 ? now : copied.columns).map((each) => each.name)) {
+  for (const name of listed) {
     const number = now.find((each) => each.name === name)?.number;
-    const former = (
-      copied.columns.find((each) => each.name === name) ??
-      copied.columns.find((each) => each.number === number)
-    )?.name;
-    if (former === undefined) {
+    const former = copied.columns.find((each) => each.number === number)?.name;
+    const wasCopied = copied.columns.some((each) => each.name === name);
+    if (!wasCopied && former === undefined) {
       if (copied.isAll && has(name)) found.push(name);
       continue;
     }
-    const present = [...new Set([former, name])].filter(has);
-    const isUnclear = present.length > 1 && now.some((each) => each.name === former);
-    if (present.length === 0 || isUnclear) return undefined;
-    found.push(present[0]!);
+    // Then one of the two is another column, which may be a secret.
+    if (!wasCopied && has(name) && has(former) && !listed.includes(former)) return undefined;
+    const taken = [name, former].find(has);
+    if (taken === undefined) return undefined;
+    found.push(taken);
   }
   return found;
 }

@@ -12,6 +12,8 @@ const WANTED: readonly string[] = [
   "--max-semi-space-size=32",
   // Helper threads would take from the other processes what they give to this one.
   "--single-threaded-gc",
+  // V8 aborts the process if optimized code is discarded during such a call, as in `Buffer.compare`.
+  "--no-turbo-fast-api-calls",
 ];
 
 let flags: readonly string[] | undefined;
@@ -20,7 +22,7 @@ let flags: readonly string[] | undefined;
 export function playFlags(): readonly string[] {
   if (flags === undefined) {
     const known = spawnSync(process.execPath, ["--v8-options"], { encoding: "utf8" }).stdout;
-    flags = WANTED.filter((flag) => known.includes(`  ${flag.split("=")[0]} (`));
+    flags = WANTED.filter((flag) => known.includes(`  ${flag.replace(/(?<=^--)no-|=.*/g, "")} (`));
   }
   return flags;
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { DuckDBInstance } from "@duckdb/node-api";
 import { expect, it } from "vitest";
 import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
+import { GUARD_SQL } from "../../src/connect/source/whole-rows.ts";
 import { compareText } from "../../src/core/base/text.ts";
 import { run } from "../../tools/compat/programs.ts";
 import { jsonLines } from "../support/cli.ts";
@@ -26,6 +27,7 @@ it("takes an order to its topic, to the other database and to the files", async 
   };
   const copied = () =>
     psql(environment.REPORTS_URL, "-c", "SELECT id, total FROM orders ORDER BY id").catch(String);
+  expect(readFileSync(join(directory, "schema.sql"), "utf8")).toContain(GUARD_SQL);
   await psql(url, "-f", "schema.sql");
   const connect = start([], environment);
   await connect.until(

@@ -11,6 +11,8 @@ const PARTITIONED = `${DOCS} PARTITION BY LIST (id); CREATE TABLE one PARTITION 
   ALTER TABLE docs REPLICA IDENTITY FULL; ALTER TABLE one REPLICA IDENTITY FULL;
   INSERT INTO docs VALUES (1, 0, 'old' || ${LARGE})`;
 
+const NO_GUARD = `${DEFAULT_IDENTITY} DROP FUNCTION ottla_whole_rows CASCADE;`;
+
 type Case = Awaited<ReturnType<typeof sourceCase>>;
 
 /** A row's versions, each as the start of its large value and its number. */
@@ -67,11 +69,9 @@ it("writes every update of a large row, whatever migrations the backlog has", as
   );
 });
 
-it("stops at a partition that does not log whole rows, and then leaves only its incomplete updates to a snapshot", async () => {
-  const test = await sourceCase(world, DEFAULT_IDENTITY + PARTITIONED, docs);
-  const first = await test.follow();
-  expect(first.stderr).toContain("does not inherit REPLICA IDENTITY FULL");
-  await first.stop();
+it("without the trigger, stops at a new partition, and then leaves only its incomplete updates to a snapshot", async () => {
+  const test = await sourceCase(world, NO_GUARD + PARTITIONED, { ...docs, eventTrigger: false });
+  await (await test.follow()).stop();
   await test.sql(`CREATE TABLE two PARTITION OF docs DEFAULT; INSERT INTO docs VALUES (2, 0, 'two' || ${LARGE});
     UPDATE docs SET n = 1; UPDATE docs SET n = 2`);
   // The error's code comes before the SQL, so that the line can be copied.
@@ -86,10 +86,16 @@ it("stops at a partition that does not log whole rows, and then leaves only its 
   ]);
 });
 
-it("goes on through new partitions, and refuses a virtual column, with the trigger that it prints", async () => {
-  const test = await sourceCase(world, DEFAULT_IDENTITY + PARTITIONED, docs);
-  const { stdout } = await test.command(test.file, "--check");
-  await test.sql(stdout.match(/^ {4}.*/gm)!.join("\n"));
+it("goes on through new partitions, and refuses a virtual column, with the trigger that it demands", async () => {
+  const test = await sourceCase(world, NO_GUARD + PARTITIONED, docs);
+  expect(await test.refusal()).toContain("does not inherit REPLICA IDENTITY FULL");
+  const repair = async () => {
+    const { stdout } = await test.command(test.file, "--check");
+    await test.sql(stdout.match(/^ {4}.*/gm)!.join("\n"));
+  };
+  await repair();
+  await test.sql("ALTER EVENT TRIGGER ottla_whole_rows DISABLE");
+  await repair();
   // A trigger that fired once for each partition within itself would exceed the stack.
   const [{ lacking }] = await test.sql(`CREATE TABLE wide (id int) PARTITION BY LIST (id);
     ${Array.from({ length: 800 }, (_, id) => `CREATE TABLE wide_${id} PARTITION OF wide FOR VALUES IN (${id});`).join("")}
@@ -97,7 +103,8 @@ it("goes on through new partitions, and refuses a virtual column, with the trigg
     SELECT count(*)::int AS lacking FROM pg_class WHERE relname LIKE 'wide%' AND relreplident <> 'f'`);
   expect(lacking).toBe(0);
   const run = await test.follow();
-  await test.sql(`CREATE TABLE two PARTITION OF docs FOR VALUES IN (2); INSERT INTO docs VALUES (2, 0, 'two' || ${LARGE});
+  await test.sql(`SET session_replication_role = replica;
+    CREATE TABLE two PARTITION OF docs FOR VALUES IN (2); INSERT INTO docs VALUES (2, 0, 'two' || ${LARGE});
     CREATE TABLE three (LIKE docs); ALTER TABLE docs ATTACH PARTITION three DEFAULT; INSERT INTO docs VALUES (3, 0, 'new' || ${LARGE});
     UPDATE docs SET n = 1; UPDATE docs SET n = 2`);
   await test.untilEqual(run, "docs");

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Client } from "pg";
 import { afterAll, beforeAll, onTestFinished } from "vitest";
 import { Admin, type RawRecord } from "../../src/client/index.ts";
+import { GUARD_SQL } from "../../src/connect/source/whole-rows.ts";
 import { readTopic } from "../../src/connect/topics.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { findPostgres, type Postgres, startPostgres } from "../../tools/compat/postgres.ts";
@@ -59,6 +60,8 @@ export async function newCase(world: World) {
     await client.connect();
     return client;
   };
+  const setup = await session();
+  await setup.query(GUARD_SQL).finally(() => setup.end());
   return {
     name,
     url,

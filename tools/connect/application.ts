@@ -1,8 +1,10 @@
 /** The drill's application: its tables, its load, and the statements that a migration or a batch job would run. */
+
 import { addAbortListener } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { GUARD_SQL } from "../../src/connect/source/whole-rows.ts";
 import type { Postgres } from "../compat/postgres.ts";
 import { LongRun, run } from "../compat/programs.ts";
 
@@ -45,6 +47,7 @@ CREATE TABLE kinds (
   day date, clock time, clock_ms time(3), moment timestamp, moment_ms timestamp(3), instant timestamptz,
   span interval, numbers int[], words text[], mood mood, address inet);
 ${TABLES.map((table) => `ALTER TABLE ${table} REPLICA IDENTITY FULL;`).join("\n")}
+${GUARD_SQL}
 CREATE TABLE outbox (
   id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, topic text NOT NULL, key text, value jsonb,
   headers jsonb, deliver_at timestamptz, error text);

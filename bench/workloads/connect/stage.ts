@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "pg";
 import { Admin } from "../../../src/client/index.ts";
+import { GUARD_SQL } from "../../../src/connect/source/whole-rows.ts";
 import { type Cluster, startCluster } from "../../../src/testing/index.ts";
 import { findPostgres, type Postgres, startPostgres } from "../../../tools/compat/postgres.ts";
 import { LongRun } from "../../../tools/compat/programs.ts";
@@ -86,6 +87,7 @@ export class Stage implements AsyncDisposable {
     stage.postgres = stack.use(await startPostgres(await findPostgres(), settings));
     stage.cluster = stack.use(await startCluster({ properties: { "num.partitions": 6 } }));
     stage.admin = stack.use(new Admin(stage.cluster.clientOptions));
+    await stage.postgres.psql("-c", GUARD_SQL);
     stage.client = stack.adopt(new Client(stage.postgres.url), (client) => client.end());
     await stage.client.connect();
     return stage;

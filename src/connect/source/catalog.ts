@@ -188,7 +188,7 @@ export async function readServer(client: Client, slotName: string): Promise<Cata
       EXISTS (SELECT FROM pg_roles WHERE rolname = current_user AND (rolsuper OR rolreplication)
         OR rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER')) AS "mayReplicate",
       has_database_privilege(current_database(), 'CREATE') AS "mayCreate", wal::text,
-      EXISTS (SELECT FROM pg_event_trigger WHERE evtname = '${GUARD}') AS "hasGuard",
+      EXISTS (SELECT FROM pg_event_trigger WHERE evtname = '${GUARD}' AND evtenabled = 'A') AS "hasGuard",
       (SELECT json_build_object('confirmed', coalesce(confirmed_flush_lsn, '0/0'), 'isActive', active,
           'isLost', coalesce(wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL, false),
           'isOfDatabase', database IS NOT DISTINCT FROM current_database(), 'heldBytes', wal - restart_lsn)

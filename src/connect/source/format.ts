@@ -2,7 +2,15 @@
 import { z } from "zod";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { LIMITS } from "../../core/model/limits.ts";
-import { choice, fields, list, quantity, refuse, text } from "../../resources/files/fields.ts";
+import {
+  choice,
+  fields,
+  flag,
+  list,
+  quantity,
+  refuse,
+  text,
+} from "../../resources/files/fields.ts";
 import { connectorName, tableName, topicName } from "../fields.ts";
 import { DATABASE_FIELDS, quoteTable, type TableName } from "../postgres/connection.ts";
 
@@ -22,6 +30,7 @@ export const FROM_POSTGRES = fields({
   tables: list(table).optional(),
   outbox: tableName.optional(),
   format: choice(["row", "debezium"]).optional(),
+  eventTrigger: flag.optional(),
 });
 export type SourceEntry = z.output<typeof FROM_POSTGRES>;
 

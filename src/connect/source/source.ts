@@ -23,13 +23,14 @@ export class PostgresSource implements Connector {
   readonly #settings: SourceSettings;
 
   constructor(entry: SourceEntry, directory: string) {
-    const { format = "row", name } = entry;
+    const { eventTrigger = true, format = "row", name } = entry;
     this.name = name;
     const slot = `ottla_${name.replaceAll("-", "_")}`;
     this.#settings = {
       name,
       slot,
       format,
+      needsEventTrigger: eventTrigger,
       database: databaseOf(entry, directory),
       tables: wantedTables(entry),
     };

@@ -36,6 +36,7 @@ export interface SourceSettings {
   readonly database: Database;
   readonly tables: readonly WantedTable[];
   readonly format: Format;
+  readonly needsEventTrigger: boolean;
 }
 
 export interface Survey {
@@ -80,7 +81,7 @@ export async function survey(
   const copied = settings.tables.flatMap(
     (wanted) => (wanted.topic && tables.get(quoteTable(wanted))) || [],
   );
-  findings.push(...guardFindings(copied, server));
+  if (settings.needsEventTrigger) findings.push(...guardFindings(copied, server));
   const plan = planPublication(settings.slot, publication, settings.tables, tables, server);
   return {
     server,

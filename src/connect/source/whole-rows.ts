@@ -11,7 +11,7 @@ import { type CatalogServer, type CatalogTable, GENERATED_VERSION, GUARD } from 
  * It looks only at the statement's own tables, because each of its ALTER TABLEs fires it again. EXPLAIN deletes
  * nothing, but makes PostgreSQL check the replica identity against the publications.
  */
-const GUARD_SQL = `CREATE OR REPLACE FUNCTION ${GUARD}() RETURNS event_trigger LANGUAGE plpgsql AS $$
+export const GUARD_SQL = `CREATE OR REPLACE FUNCTION ${GUARD}() RETURNS event_trigger LANGUAGE plpgsql AS $$
 DECLARE part regclass;
 BEGIN
   FOR part IN SELECT DISTINCT child.oid FROM pg_event_trigger_ddl_commands()
@@ -27,7 +27,9 @@ BEGIN
     RAISE 'this would block the updates of %; write STORED, and give its publications publish_generated_columns = stored', part;
   WHEN OTHERS THEN NULL; END; END LOOP;
 END $$;
-CREATE EVENT TRIGGER ${GUARD} ON ddl_command_end WHEN TAG IN ('CREATE SCHEMA', 'CREATE TABLE', 'ALTER TABLE') EXECUTE FUNCTION ${GUARD}();`;
+DROP EVENT TRIGGER IF EXISTS ${GUARD};
+CREATE EVENT TRIGGER ${GUARD} ON ddl_command_end WHEN TAG IN ('CREATE SCHEMA', 'CREATE TABLE', 'ALTER TABLE') EXECUTE FUNCTION ${GUARD}();
+ALTER EVENT TRIGGER ${GUARD} ENABLE ALWAYS;`;
 
 export function wholeRowFindings(table: CatalogTable, { version }: CatalogServer): Finding[] {
   const name = quoteTable(table);
@@ -66,19 +68,24 @@ export function wholeRowFindings(table: CatalogTable, { version }: CatalogServer
   return findings;
 }
 
-/** Only a superuser can create the trigger, and some hosted databases have none, so it is not demanded. */
+/** Only the database can prevent these: by the time the connector sees such a migration, the harm is done. */
 export function guardFindings(
   tables: readonly CatalogTable[],
   { hasGuard, version }: CatalogServer,
 ): Finding[] {
   const risks = [
     ...(tables.some(({ kind }) => kind === "p")
-      ? ["a new partition does not inherit REPLICA IDENTITY FULL, and stops the connector"]
+      ? ["a new partition does not inherit REPLICA IDENTITY FULL, so its updates could be lost"]
       : []),
     ...(tables.length > 0 && version >= GENERATED_VERSION
       ? ["a new generated column can block the updates of a table with REPLICA IDENTITY FULL"]
       : []),
   ];
   if (hasGuard || risks.length === 0) return [];
-  return [advice(`${risks.join("; ")}. A superuser can prevent that with a trigger`, GUARD_SQL)];
+  return [
+    problem(
+      `${risks.join("; ")}. An event trigger prevents that. If nobody may create one, accept the risk with "eventTrigger: false"`,
+      GUARD_SQL,
+    ),
+  ];
 }

@@ -113,8 +113,14 @@ it("goes on through new partitions, and refuses a virtual column, with the trigg
     ["new0", "new1", "new2"],
   ]);
   expect(run.stderr).not.toContain("trigger");
+  // The trigger runs as the owner, who may be unable to plan a change of rows.
+  const owner = `CREATE ROLE ${test.name}; ALTER TABLE docs OWNER TO ${test.name}; ALTER TABLE one OWNER TO ${test.name};
+    ALTER TABLE two OWNER TO ${test.name}; ALTER TABLE three OWNER TO ${test.name};
+    REVOKE DELETE ON docs, one, two, three FROM ${test.name}; SET ROLE ${test.name}; SAVEPOINT inside;`;
   await expect(
-    test.sql("ALTER TABLE docs ADD twice int GENERATED ALWAYS AS (2 * n)"),
+    test.sql(
+      `BEGIN; ${owner} ALTER TABLE docs ADD twice int GENERATED ALWAYS AS (2 * n); ROLLBACK`,
+    ),
   ).rejects.toThrow(/write STORED|syntax error/);
   await test.sql("CREATE PUBLICATION other FOR ALL TABLES");
   await test

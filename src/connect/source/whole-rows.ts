@@ -8,24 +8,28 @@ import { quoteTable } from "../postgres/connection.ts";
 import { type CatalogServer, type CatalogTable, GENERATED_VERSION, GUARD } from "./catalog.ts";
 
 /**
- * It looks only at the statement's own tables, because each of its ALTER TABLEs fires it again. EXPLAIN deletes
- * nothing, but makes PostgreSQL check the replica identity against the publications.
+ * It looks only at the statement's own tables, because each of its ALTER TABLEs fires it again. It refuses only
+ * a column that the transaction has made, so that an older one can still be dropped.
  */
 export const GUARD_SQL = `CREATE OR REPLACE FUNCTION ${GUARD}() RETURNS event_trigger LANGUAGE plpgsql AS $$
-DECLARE part regclass;
+DECLARE part regclass; added name;
 BEGIN
   FOR part IN SELECT DISTINCT child.oid FROM pg_event_trigger_ddl_commands()
     JOIN pg_inherits ON objid IN (inhrelid, inhparent)
     JOIN pg_class child ON child.oid = inhrelid JOIN pg_class parent ON parent.oid = inhparent
     WHERE child.relispartition AND child.relkind IN ('r', 'p') AND child.relreplident <> 'f' AND parent.relreplident = 'f'
   LOOP EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', part); END LOOP;
-  FOR part IN SELECT DISTINCT objid FROM pg_event_trigger_ddl_commands() JOIN pg_attribute ON attrelid = objid
-    WHERE attgenerated <> '' AND NOT attisdropped
-  LOOP BEGIN
-    EXECUTE format('EXPLAIN DELETE FROM %s', part);
-  EXCEPTION WHEN invalid_column_reference THEN
+  FOR part, added IN WITH RECURSIVE changed (oid) AS (
+      SELECT objid FROM pg_event_trigger_ddl_commands() UNION SELECT inhrelid FROM pg_inherits JOIN changed ON inhparent = oid)
+    SELECT oid, attname FROM changed JOIN pg_class USING (oid) JOIN pg_attribute a ON attrelid = oid
+    WHERE relreplident = 'f' AND attgenerated <> '' AND NOT attisdropped AND age(a.xmin) <= 0
+      AND current_setting('server_version_num')::int >= ${GENERATED_VERSION}0000
+  LOOP IF EXISTS (SELECT FROM pg_publication JOIN pg_publication_tables USING (pubname)
+      JOIN pg_namespace n ON nspname = schemaname JOIN pg_class c ON relnamespace = n.oid AND relname = tablename
+      WHERE (c.oid = part OR c.oid IN (SELECT pg_partition_ancestors(part)))
+        AND (pubupdate OR pubdelete) AND added <> ALL (attnames)) THEN
     RAISE 'this would block the updates of %; write STORED, and give its publications publish_generated_columns = stored', part;
-  WHEN OTHERS THEN NULL; END; END LOOP;
+  END IF; END LOOP;
 END $$;
 DROP EVENT TRIGGER IF EXISTS ${GUARD};
 CREATE EVENT TRIGGER ${GUARD} ON ddl_command_end WHEN TAG IN ('CREATE SCHEMA', 'CREATE TABLE', 'ALTER TABLE') EXECUTE FUNCTION ${GUARD}();
@@ -33,14 +37,14 @@ ALTER EVENT TRIGGER ${GUARD} ENABLE ALWAYS;`;
 
 export function wholeRowFindings(table: CatalogTable, { version }: CatalogServer): Finding[] {
   const name = quoteTable(table);
-  const virtual = table.columns.find(({ generated }) => generated === "v");
+  const virtual = table.columns.flatMap((each) =>
+    each.generated === "v" ? escapeIdentifier(each.name) : [],
+  );
   const [partial] = table.partialPublications;
   const conflict = `PostgreSQL refuses the updates of ${name} while it has both REPLICA IDENTITY FULL, which the connector needs, and`;
-  if (virtual !== undefined)
+  if (virtual.length > 0)
     return [
-      problem(
-        `${conflict} the virtual column ${escapeIdentifier(virtual.name)}. Drop the column, and add it as STORED`,
-      ),
+      problem(`${conflict} a virtual column. Drop ${virtual.join(", ")}, and add each as STORED`),
     ];
   if (partial !== undefined)
     return [

@@ -195,13 +195,14 @@ it("has a listed column in every change around its rename and its replacement", 
 it("copies no secret of a backlog, whatever the file lists afterwards", async () => {
   // The migration, the file's new list, and the records of a row that was written before it.
   const cases = {
-    masked: ["DROP card; RENAME a TO card", ["card"], ['"card":"x"']],
+    masked: ["DROP card; RENAME a TO card", ["card"], ['"a":"x"', '"card":"x"']],
     replaced: ["DROP card, ADD card text", ["a", "card"], ['"a":"x"', '"a":"x","card":null']],
     hashed: [
       "ALTER card TYPE text USING left(card, 1); RENAME card TO c",
       ["c", "a"],
       ['"a":"x"', '"c":"s","a":"x"'],
     ],
+    lent: ["DROP b; RENAME a TO b; ADD a text", ["b", "a"], ['"a":"x"', '"b":"x","a":null']],
     unlisted: ["DROP card", undefined, ['"a":"x"', '"a":"x","b":"y"']],
     grown: ["ADD c int", ["a", "b"], ['"a":"x"', '"a":"x","b":"y"']],
   };
@@ -224,7 +225,7 @@ it("copies no secret of a backlog, whatever the file lists afterwards", async ()
   });
   const run = await test.follow();
   await run.until("it warns", () =>
-    run.stderr.includes('"grown" before its new snapshot lack a newly listed column'),
+    run.stderr.includes('"grown" before its new snapshot lack "b"'),
   );
   for (const [table, [, , rows]] of entries)
     expect((await test.records(table)).map(({ value }) => `${value}`)).toEqual(
@@ -246,7 +247,7 @@ it("takes a snapshot after an edit of the file that is undone before its own", a
   await test.untilEqual(await test.follow(), "items");
 });
 
-it("warns of the changes from while a listed column had another name", async () => {
+it("has the changes from while a listed column had another name", async () => {
   const schema = `CREATE TABLE items (id int PRIMARY KEY, a text); INSERT INTO items VALUES (1, 'x')`;
   const test = await sourceCase(world, schema, {
     tables: [{ table: "items", columns: ["id", "a"] }],
@@ -256,9 +257,10 @@ it("warns of the changes from while a listed column had another name", async () 
     "ALTER TABLE items RENAME a TO b; UPDATE items SET b = 'y'; UPDATE items SET b = 'z'; ALTER TABLE items RENAME b TO a",
   );
   const run = await test.follow();
-  await run.until("it warns", () => run.stderr.includes('"public"."items" were skipped'));
   await test.untilEqual(run, "items");
-  expect(await test.lines("items")).toEqual(["x", "z"].map((a) => `{"id":1} {"id":1,"a":"${a}"}`));
+  expect(await test.lines("items")).toEqual(
+    ['"a":"x"', '"b":"y"', '"b":"z"', '"a":"z"'].map((field) => `{"id":1} {"id":1,${field}}`),
+  );
 });
 
 it("writes no snapshot without a listed column that is renamed while it waits", async () => {

@@ -3,7 +3,7 @@ import { type Client, escapeLiteral } from "pg";
 import { COLUMN_TYPES } from "../core/row-headers.ts";
 import { quoteTable, type TableName } from "../postgres/connection.ts";
 import { looseColumnsSql } from "../postgres/loose-keys.ts";
-import type { NumberedColumn } from "./core/listed-columns.ts";
+import type { Layout } from "./core/listed-columns.ts";
 import { type Column, parseLsn } from "./core/pgoutput.ts";
 import type { Server } from "./core/position.ts";
 import { keyFormOf, type TypedColumn } from "./row-shape.ts";
@@ -213,12 +213,26 @@ export async function isAnyNew(
 }
 
 /** It takes no lock. Empty if the table has been dropped. */
-export async function readColumns(client: Client, oid: number): Promise<NumberedColumn[]> {
+export async function readLayout(client: Client, oid: number, version: number): Promise<Layout> {
   const { rows } = await client.query(
-    "SELECT attname AS name, attnum AS number FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped",
+    "SELECT attname AS name, attgenerated AS generated, attisdropped FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 ORDER BY attnum",
     [oid],
   );
-  return rows;
+  return rows.map((row) =>
+    row.attisdropped ? null : { name: row.name, isSent: isSent(row, version) },
+  );
+}
+
+export function layoutOf({ columns, droppedColumnsCount }: CatalogTable, version: number): Layout {
+  const layout: Layout[number][] = Array(columns.length + droppedColumnsCount).fill(null);
+  for (const column of columns)
+    layout[column.number - 1] = { name: column.name, isSent: isSent(column, version) };
+  return layout;
+}
+
+/** Whether changes have the column. */
+export function isSent({ generated }: Pick<CatalogColumn, "generated">, version: number): boolean {
+  return generated === "" || (generated === "s" && version >= GENERATED_VERSION);
 }
 
 interface CatalogType {

@@ -7,6 +7,7 @@ import {
   type CatalogServer,
   type CatalogTable,
   GENERATED_VERSION,
+  isSent,
   type Publication,
 } from "./catalog.ts";
 import type { WantedTable } from "./format.ts";
@@ -42,11 +43,7 @@ export function copiedColumns(
   { columns }: CatalogTable,
   version: number,
 ): CatalogColumn[] {
-  return columns.filter(
-    ({ generated, name }) =>
-      (generated === "" || (generated === "s" && version >= GENERATED_VERSION)) &&
-      (only?.includes(name) ?? true),
-  );
+  return columns.filter((each) => isSent(each, version) && (only?.includes(each.name) ?? true));
 }
 
 /** A table that fails these would make the application's own updates fail once it is published. */

@@ -176,7 +176,8 @@ export function factsOf(
     if (!columns.includes(column)) add(`left out ${column.number}`, true);
   for (const fact of fieldFacts(columns)) add(fact, true);
   if (wanted.columns !== undefined) add("some columns");
-  else if (table.droppedColumnsCount > 0) add(`dropped ${table.droppedColumnsCount}`);
+  // Also an unlisted one, because it moves the places by which listed columns are found.
+  if (table.droppedColumnsCount > 0) add(`dropped ${table.droppedColumnsCount}`);
   for (const { file, isEmptyPartition, oid } of table.parts) {
     add(`file ${oid} ${file}`, isEmptyPartition);
     add(partFact(oid), true);

@@ -2,9 +2,9 @@
 import { type Client, escapeIdentifier } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, isAnyNew, readColumns, TypeNames } from "./catalog.ts";
+import { type CatalogServer, isAnyNew, layoutOf, readLayout, TypeNames } from "./catalog.ts";
 import { fieldFacts, partFact, type TableState } from "./core/facts.ts";
-import { listedNames, type NumberedColumn } from "./core/listed-columns.ts";
+import { type Layout, type Listed, listedNames } from "./core/listed-columns.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
 import type { WantedTable } from "./format.ts";
 import { Outbox } from "./outbox.ts";
@@ -45,12 +45,12 @@ type Route = { readonly wanted: WantedTable; readonly shape: RowShape | undefine
 interface Described {
   readonly columns: readonly TypedColumn[];
   /** The table's columns in the catalog, no earlier than the description. */
-  readonly now: readonly NumberedColumn[];
+  readonly now: Layout;
 }
 
 export class Tables {
   readonly writer: Writer;
-  /** Which changes this attempt has skipped, or written without a column. */
+  /** Which changes this attempt has skipped, or written without a column. No snapshot brings those back. */
   readonly warnings: Set<string> = new Set();
   readonly #options: TablesOptions;
   readonly #types: TypeNames;
@@ -115,10 +115,10 @@ export class Tables {
 
   async describe(oid: number, description: Description): Promise<void> {
     const { columns, logsWholeRows, partitions, xid } = description;
-    const { client, state } = this.#options;
+    const { client, server, state } = this.#options;
     const wanted = this.#wanted(oid);
     await this.#visibility.reach(xid);
-    const now = await readColumns(client, oid);
+    const now = await readLayout(client, oid, server.version);
     this.#described.set(oid, { columns: await this.#types.of(columns), now });
     this.#routes.delete(oid);
     if (wanted?.topic === undefined) return;
@@ -142,7 +142,7 @@ export class Tables {
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
     if (shape === undefined) {
-      this.#skip(wanted, "a listed column was missing in them, or could not be told from another");
+      this.#skip(wanted, "a listed column could not be told from another in them");
     } else if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
@@ -180,10 +180,7 @@ export class Tables {
     const columns = copiedColumns(wanted, table, found.server.version);
     // A migration has renamed or dropped one since the survey, and the next survey stops at that.
     if (wanted.columns?.some((name) => columns.every((each) => each.name !== name))) return;
-    const copied = {
-      columns: columns.map(({ name, number }) => ({ name, number })),
-      isAll: wanted.columns === undefined,
-    };
+    const copied = { layout: layoutOf(table, found.server.version), names: wanted.columns };
     const stored = { ...claim, oid, name: quoteTable(wanted), key, facts: [], copied };
     const typed = await this.#types.of(columns);
     const leaves = table.parts.filter(({ kind }) => kind === "r");
@@ -258,18 +255,16 @@ export class Tables {
     for (const wanted of settings.tables) {
       const stored = state.get(keyOf(wanted));
       if (stored?.oid !== oid || stored.key.length === 0) continue;
-      const { columns, now } = this.#described.get(oid)!;
+      const { columns } = this.#described.get(oid)!;
       const keyForm = keyFormOf(columns, stored.key);
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));
-      const only = copiedNames(wanted, stored, this.#described.get(oid)!);
-      const isUnfiltered = wanted.columns === undefined && stored.copied?.isAll !== false;
-      if (
-        !isUnfiltered &&
-        only !== undefined &&
-        only.length < new Set<unknown>(wanted.columns ?? now).size
-      )
-        this.#warn(`changes of ${stored.name} before its new snapshot lack a newly listed column`);
+      const listed = copiedNames(wanted, stored, this.#described.get(oid)!);
+      if (listed?.lacking.length)
+        this.#warn(
+          `changes of ${stored.name} before its new snapshot lack ${listed.lacking.map(escapeIdentifier).join(", ")}`,
+        );
+      const only = listed?.names;
       const shape =
         only && new RowShape(columns, { key: stored.key, only, format: settings.format });
       route = { wanted, shape };
@@ -282,15 +277,17 @@ export class Tables {
 /** Undefined if the described changes cannot be copied. Throws if an edit of the file would let them be. */
 function copiedNames(
   { columns: file }: WantedTable,
-  { copied = { columns: [], isAll: true }, name: table }: TableState,
+  { copied = { layout: [] }, name: table }: TableState,
   { columns, now }: Described,
-): readonly string[] | undefined {
+): Listed | undefined {
   const found = listedNames(
     columns.map(({ name }) => name),
     { copied, file, now },
   );
-  const missing = file?.find((name) => now.every((each) => each.name !== name));
-  if (found !== undefined || missing === undefined || now.length === 0) return found;
+  const missing = (found?.lacking ?? file)?.find((name) =>
+    now.every((each) => each?.name !== name),
+  );
+  if (missing === undefined || now.length === 0) return found;
   throw stopped(
     `${table} no longer has the column ${escapeIdentifier(missing)}. In columns, give its new name, or remove it`,
   );

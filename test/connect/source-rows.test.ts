@@ -263,6 +263,37 @@ it("has the changes from while a listed column had another name", async () => {
   );
 });
 
+it("stops at changes whose listed column cannot be told from another, and skips none", async () => {
+  const listing = (...columns: string[]) => ({ tables: [{ table: "items", columns }] });
+  const schema = "CREATE TABLE items (id int PRIMARY KEY, card text, a text)";
+  const test = await sourceCase(world, schema, listing("id", "a"));
+  await (await test.follow()).stop();
+  await test.sql(`INSERT INTO items VALUES (1, 'secret', 'x');
+    ALTER TABLE items DROP card, ADD n int; ALTER TABLE items RENAME a TO card`);
+  test.describe(listing("id", "card"));
+  expect(await test.refusal()).toContain('leave open which of them is now "card"');
+  test.describe(listing("id"));
+  await test.follow();
+  expect(await test.lines("items")).toEqual(['{"id":1} {"id":1}']);
+});
+
+it("reads the backlog of a table that was replaced by one with other columns", async () => {
+  const listing = (name: string) => ({ tables: [{ table: "items", columns: ["id", name] }] });
+  const test = await sourceCase(
+    world,
+    "CREATE TABLE items (id int PRIMARY KEY, a text)",
+    listing("a"),
+  );
+  await (await test.follow()).stop();
+  await test.sql(`INSERT INTO items VALUES (1, 'x'); ALTER TABLE items RENAME TO former;
+    CREATE TABLE items (id int PRIMARY KEY, b text); INSERT INTO items TABLE former;
+    ALTER PUBLICATION ${test.slot} DROP TABLE former`);
+  test.describe(listing("b"));
+  const run = await test.follow();
+  await run.until("it warns", () => run.stderr.includes('before its new snapshot lack "b"'));
+  expect(await test.lines("items")).toEqual(['{"id":1} {"id":1}', '{"id":1} {"id":1,"b":"x"}']);
+});
+
 it("writes no snapshot without a listed column that is renamed while it waits", async () => {
   const schema = `CREATE TABLE items (id int PRIMARY KEY, a text); INSERT INTO items VALUES (1, 'x')`;
   const test = await sourceCase(world, schema, {

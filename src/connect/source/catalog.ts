@@ -223,6 +223,11 @@ export async function readLayout(client: Client, oid: number, version: number): 
   );
 }
 
+export async function oidOf(client: Client, table: TableName): Promise<number | null> {
+  const { rows } = await client.query("SELECT to_regclass($1)::oid", [quoteTable(table)]);
+  return rows[0].to_regclass;
+}
+
 export function layoutOf({ columns, droppedColumnsCount }: CatalogTable, version: number): Layout {
   const layout: Layout[number][] = Array(columns.length + droppedColumnsCount).fill(null);
   for (const column of columns)

@@ -2,7 +2,7 @@
 import { type Client, escapeIdentifier } from "pg";
 import { type Context, stopped } from "../connector.ts";
 import { quoteTable } from "../postgres/connection.ts";
-import { type CatalogServer, isAnyNew, layoutOf, readLayout, TypeNames } from "./catalog.ts";
+import { type CatalogServer, isAnyNew, layoutOf, oidOf, readLayout, TypeNames } from "./catalog.ts";
 import { fieldFacts, partFact, type TableState } from "./core/facts.ts";
 import { type Layout, type Listed, listedNames } from "./core/listed-columns.ts";
 import type { Column, RowChange, Tuple } from "./core/pgoutput.ts";
@@ -36,16 +36,15 @@ export interface Description {
   readonly xid: number;
 }
 
-/**
- * Null for a table whose changes are left to its first snapshot, or that the file does not list. It has no shape
- * while the listed columns cannot be found.
- */
-type Route = { readonly wanted: WantedTable; readonly shape: RowShape | undefined } | null;
+/** Null for a table whose changes are left to its first snapshot, or that the file does not list. */
+type Route = { readonly wanted: WantedTable; readonly shape: RowShape } | null;
 
 interface Described {
   readonly columns: readonly TypedColumn[];
   /** The table's columns in the catalog, no earlier than the description. */
   readonly now: Layout;
+  /** Whether the table that the file names is another one by now, or none. */
+  readonly isReplaced: boolean;
 }
 
 export class Tables {
@@ -119,7 +118,8 @@ export class Tables {
     const wanted = this.#wanted(oid);
     await this.#visibility.reach(xid);
     const now = await readLayout(client, oid, server.version);
-    this.#described.set(oid, { columns: await this.#types.of(columns), now });
+    const isReplaced = wanted === undefined || (await oidOf(client, wanted)) !== oid;
+    this.#described.set(oid, { columns: await this.#types.of(columns), now, isReplaced });
     this.#routes.delete(oid);
     if (wanted?.topic === undefined) return;
     if (!logsWholeRows) this.#partlyLogged.add(wanted);
@@ -128,7 +128,7 @@ export class Tables {
       this.#askForSnapshot(wanted);
     const stored = state.get(keyOf(wanted))!;
     if (stored.facts.length === 0) return;
-    const only = this.#route(oid)?.shape?.names;
+    const only = this.#route(oid)?.shape.names;
     const copied = columns.filter(({ name }) => only?.includes(name));
     const facts = [
       ...new Set([...stored.facts, ...fieldFacts(copied), ...partitions.map(partFact)]),
@@ -141,16 +141,11 @@ export class Tables {
     if (route === null) return;
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
-    if (shape === undefined) {
-      this.#skip(wanted, "a listed column could not be told from another in them");
-    } else if (topic === undefined) {
+    if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
     } else if (!topic.change(shape, change, origin, !this.#partlyLogged.has(wanted))) {
-      this.#skip(
-        wanted,
-        "PostgreSQL logged them without REPLICA IDENTITY FULL, so they lack values",
-      );
+      this.#skip(wanted);
     }
   }
 
@@ -221,12 +216,12 @@ export class Tables {
     context.log(`the snapshot of ${shown.table} has read ${shown.rows} rows`);
   }
 
-  /** A value from anywhere else could make a row that never existed, or show a secret. */
-  #skip(wanted: WantedTable, reason: string): void {
+  /** A value from anywhere else could make a row that never existed. */
+  #skip(wanted: WantedTable): void {
     const { state } = this.#options;
     if (state.get(keyOf(wanted))!.facts.length > 0) this.#askForSnapshot(wanted);
     this.#warn(
-      `changes of ${quoteTable(wanted)} were skipped: ${reason}. A snapshot writes those rows as they are now`,
+      `changes of ${quoteTable(wanted)} were skipped: PostgreSQL logged them without REPLICA IDENTITY FULL, so they lack values. A snapshot writes those rows as they are now`,
     );
   }
 
@@ -260,13 +255,12 @@ export class Tables {
       if (keyForm !== stored.keyForm && wanted.topic !== undefined)
         throw stopped(keyMessage(wanted, stored, keyForm));
       const listed = copiedNames(wanted, stored, this.#described.get(oid)!);
-      if (listed?.lacking.length)
+      if (listed.lacking.length > 0)
         this.#warn(
           `changes of ${stored.name} before its new snapshot lack ${listed.lacking.map(escapeIdentifier).join(", ")}`,
         );
-      const only = listed?.names;
-      const shape =
-        only && new RowShape(columns, { key: stored.key, only, format: settings.format });
+      const only = listed.names;
+      const shape = new RowShape(columns, { key: stored.key, only, format: settings.format });
       route = { wanted, shape };
     }
     this.#routes.set(oid, route);
@@ -274,21 +268,22 @@ export class Tables {
   }
 }
 
-/** Undefined if the described changes cannot be copied. Throws if an edit of the file would let them be. */
+/** Throws where the changes would lose a column, and an edit of the file decides what happens to it. */
 function copiedNames(
   { columns: file }: WantedTable,
   { copied = { layout: [] }, name: table }: TableState,
-  { columns, now }: Described,
-): Listed | undefined {
-  const found = listedNames(
-    columns.map(({ name }) => name),
-    { copied, file, now },
-  );
-  const missing = (found?.lacking ?? file)?.find((name) =>
-    now.every((each) => each?.name !== name),
-  );
-  if (missing === undefined || now.length === 0) return found;
-  throw stopped(
-    `${table} no longer has the column ${escapeIdentifier(missing)}. In columns, give its new name, or remove it`,
-  );
+  { columns, isReplaced, now }: Described,
+): Listed {
+  const described = columns.map(({ name }) => name);
+  const found = listedNames(described, { copied, file, now });
+  const missing = found.lacking.find((name) => now.every((each) => each?.name !== name));
+  if (missing !== undefined && !isReplaced)
+    throw stopped(
+      `${table} no longer has the column ${escapeIdentifier(missing)}. In columns, give its new name, or remove it`,
+    );
+  if (found.doubtful.length > 0)
+    throw stopped(
+      `unread changes of ${table} have the columns (${described.join(", ")}), and several migrations leave open which of them is now ${found.doubtful.map(escapeIdentifier).join(", ")}. Leave that out of columns until the connector has caught up`,
+    );
+  return found;
 }

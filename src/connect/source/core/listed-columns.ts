@@ -1,7 +1,7 @@
 /**
- * Which columns of a change are copied. A listed column that the last snapshot copied is found by its place, because
- * names can pass from one column to another. If a new column has taken a name that the snapshot copied, it goes by that name.
- * Any other waits for its snapshot, because its older values may have been secret.
+ * Which columns of a change are copied. The file allows names, so any column is copied under a name that both it and
+ * the last snapshot list. A renamed column is found by its place, and a newly listed one waits for its snapshot, because
+ * in older changes that name may stand for a secret.
  */
 
 /** A table's columns by their numbers, which PostgreSQL never reuses. A dropped one is null. */
@@ -31,15 +31,18 @@ export interface Listed {
   readonly names: readonly string[];
   /** The listed columns that are not among them. */
   readonly lacking: readonly string[];
+  /** The listed columns that the change has, but that cannot be told from another. */
+  readonly doubtful: readonly string[];
 }
 
-/** Undefined if the change has a listed column that cannot be told from another. */
-export function listedNames(described: readonly string[], lists: Lists): Listed | undefined {
+export function listedNames(described: readonly string[], lists: Lists): Listed {
   const { copied, file, now } = lists;
-  if (file === undefined && copied.names === undefined) return { names: described, lacking: [] };
+  if (file === undefined && copied.names === undefined)
+    return { names: described, lacking: [], doubtful: [] };
   const wasCopied = (name: string): boolean => copied.names?.includes(name) ?? true;
   const names = new Set<string>();
   const byName: string[] = [];
+  const doubtful: string[] = [];
   for (const name of file ?? sentNames(now.length > 0 ? now : copied.layout)) {
     const index = now.findIndex((column) => column?.name === name);
     const former = copied.layout[index];
@@ -47,21 +50,27 @@ export function listedNames(described: readonly string[], lists: Lists): Listed 
       byName.push(name);
       continue;
     }
-    const found = nameOf(index, described, lists);
-    if (found === undefined) return undefined;
-    names.add(found);
+    const places = namesAt(index, described, lists);
+    const found =
+      places.length === 1 ? places : places.filter((each) => each === former.name || each === name);
+    if (found.length === 0 || (found.length > 1 && !found.every(wasCopied))) doubtful.push(name);
+    else for (const each of found) names.add(each);
   }
   const lacking = byName.filter(
     (name) => !wasCopied(name) || !described.includes(name) || names.has(name),
   );
-  return { names: [...names.union(new Set(byName).difference(new Set(lacking)))], lacking };
+  return {
+    names: [...names.union(new Set(byName).difference(new Set(lacking)))],
+    lacking,
+    doubtful,
+  };
 }
 
 /**
- * A change lists its columns in the order of their numbers, and new ones come last. So a column's place is
- * certain, unless one before it has been dropped since the snapshot, and the change's length does not show when.
+ * The names at the places where the change may have a column. It lists them in the order of their numbers, and new ones
+ * come last. So the place is certain, unless one before it has been dropped since the snapshot, and the change's length does not show when.
  */
-function nameOf(index: number, described: readonly string[], lists: Lists): string | undefined {
+function namesAt(index: number, described: readonly string[], lists: Lists): string[] {
   const { copied, now } = lists;
   const presence = now.map((column, at) => {
     const before = copied.layout[at];
@@ -75,14 +84,7 @@ function nameOf(index: number, described: readonly string[], lists: Lists): stri
   const maybeCount = described.length - count("sure", 0);
   const first = count("sure", 0, index) + Math.max(0, maybeCount - count("maybe", index));
   const last = count("sure", 0, index) + Math.min(maybeCount, count("maybe", 0, index));
-  if (first === last) return described[first];
-  const [former, name] = [copied.layout[index]!.name, now[index]!.name];
-  // A name that neither layout has may be this column's, while a secret has taken its old one.
-  const known = new Set([...sentNames(copied.layout), ...sentNames(now)]);
-  const candidates = described.slice(first, last + 1);
-  if (candidates.some((each) => !known.has(each)) && former !== name) return undefined;
-  const fitting = candidates.filter((each) => each === former || each === name);
-  return fitting.length === 1 ? fitting[0] : undefined;
+  return described.slice(first, last + 1);
 }
 
 function sentNames(layout: Layout): string[] {

@@ -7,7 +7,7 @@ const layoutOf = (text: string) =>
   text.split(" ").map((name) => (name === "-" ? null : { name, isSent: name !== "g" }));
 
 it.each([
-  // What happened, the snapshot's table and list, today's table and list, the change, and its copied columns.
+  // What happened, the snapshot's table and list, today's table and list, the change, and its copied and doubtful columns.
   ["nothing", "id a s", "id a", "id a s", "id a", "id a s", "id a"],
   ["a column is replaced", "id a s", "id a", "id - s a", "id a", "id s a", "id a"],
   ["a column is swapped", "id a", "id a", "id old a", "id a", "id old a", "id a"],
@@ -37,8 +37,11 @@ it.each([
     "id a",
   ],
   ["after those", "id s a", "id a", "id - b n", "id b", "id b n", "id b"],
-  ["a third name among those", "id s a", "id a", "id - b a", "id b", "id t a", undefined],
-  ["both names among those", "id s a", "id a", "id - s a", "id s", "id s a", undefined],
+  ["a third name among those", "id s a", "id a", "id - b n", "id b", "id t n", "id ?b"],
+  ["an unlisted rename before those", "id s a", "id a", "id - b n", "id b", "id u a", "id a"],
+  ["before a swap and an addition", "id a n", "id a n", "id - a x", "id a", "id a n", "id a n"],
+  ["after a swap and an addition", "id a n", "id a n", "id - a x", "id a", "id a x", "id a"],
+  ["both names among those", "id s a", "id a", "id - s a", "id s", "id s a", "id ?s"],
   ["a generated column comes first", "id g a s", "id a", "id g b s", "id b", "id a s", "id a"],
   ["it has become a plain one", "id g a", "id a", "id s a", "id a", "id s a", "id a"],
   ["the file removes a column", "id a", "id a", "id a", "id", "id a", "id"],
@@ -52,13 +55,14 @@ it.each([
 ])("%s", (_, before, names, now, file, change, expected) => {
   const copied = { layout: layoutOf(before), names: names?.split(" ") };
   const lists = { copied, now: layoutOf(now), file: file?.split(" ") };
-  expect(listedNames(change.split(" "), lists)?.names.join(" ")).toBe(expected);
+  const found = listedNames(change.split(" "), lists);
+  expect([...found.names, ...found.doubtful.map((name) => `?${name}`)].join(" ")).toBe(expected);
 });
 
 it("names the listed columns that a change lacks", () => {
   const copied = { layout: layoutOf("id a s"), names: ["id", "a"] };
   const lists = { copied, now: layoutOf("id b s a"), file: ["id", "b", "s", "a"] };
-  expect(listedNames(["id", "a", "s"], lists)?.lacking).toEqual(["s", "a"]);
+  expect(listedNames(["id", "a", "s"], lists).lacking).toEqual(["s", "a"]);
 });
 
 it("copies exactly the listed columns through any renames and additions, or any renames and one drop", () => {
@@ -82,7 +86,11 @@ it("copies exactly the listed columns through any renames and additions, or any 
     const lists = { copied: { layout: first, names: namesIn(first) }, now, file: namesIn(now) };
     for (const layout of layouts) {
       const described = layout.flatMap((each) => each?.name ?? []);
-      expect(listedNames(described, lists)).toEqual({ names: namesIn(layout), lacking: [] });
+      expect(listedNames(described, lists)).toEqual({
+        names: namesIn(layout),
+        lacking: [],
+        doubtful: [],
+      });
     }
   }
 });

@@ -60,13 +60,14 @@ import {
 } from "./offsets/dormancy.ts";
 import { fetchOffsets } from "./offsets/fetch.ts";
 import type { LossOf, OnUnknownLoss } from "./offsets/losses.ts";
+import { type MisplacedOffset, misplacedOffsets, type TopicOfOffset } from "./offsets/misplaced.ts";
 import {
   OffsetManager,
   type OffsetOwner,
   type OffsetsConfig,
   proposeOffsetRecords,
 } from "./offsets/offset-manager.ts";
-import { latestValue, OffsetTable } from "./offsets/offset-table.ts";
+import { OffsetTable } from "./offsets/offset-table.ts";
 import { rememberedTopics } from "./offsets/unread.ts";
 import {
   BARRIER,
@@ -555,22 +556,16 @@ export class GroupShard implements StateMachine {
     for (const group of this.#groups.values()) this.#offsets.moveBack(group, lossOf, onUnknown);
   }
 
-  /** Finds a group's offsets of deleted topics. `topicId` is undefined if the offset has none. */
-  staleOffsets(
-    groupId: string,
-    isStale: (topic: string, topicId: TopicId | undefined) => boolean,
-  ): DeleteOffsets | undefined {
-    const partitions: DeleteOffsets["partitions"][number][] = [];
-    for (const [topic, partition, entry] of this.#groups.get(groupId)?.offsets.entries() ?? []) {
-      if (isStale(topic, latestValue(entry)?.topicId)) partitions.push({ topic, partition });
-    }
-    return partitions.length === 0 ? undefined : { groupId, partitions };
+  /** Finds a group's offsets of deleted and renamed topics. */
+  misplacedOffsets(groupId: string, topicOf: TopicOfOffset): readonly MisplacedOffset[] {
+    const group = this.#groups.get(groupId);
+    return group === undefined ? [] : misplacedOffsets(group.offsets, topicOf);
   }
 
-  /** Deletes the offsets that `staleOffsets` found. */
-  dropOffsets({ groupId, partitions }: DeleteOffsets): void {
+  /** Deletes or moves the offsets that `misplacedOffsets` found. */
+  placeOffsets(groupId: string, misplaced: readonly MisplacedOffset[]): void {
     const group = this.#groups.get(groupId);
-    if (group !== undefined) this.#offsets.drop(group, partitions);
+    if (group !== undefined) this.#offsets.place(group, misplaced, this.#groups.producers);
   }
 
   // Groups.

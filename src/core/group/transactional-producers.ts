@@ -3,6 +3,7 @@
  * proposals and so lead the log: a proposal is never rolled back, so it must be checked when it is made.
  */
 
+import { assert } from "../base/assert.ts";
 import type { ProposingProducer } from "../coordinator/proposal-queue.ts";
 import {
   type LeaderEpoch,
@@ -45,6 +46,13 @@ export class TransactionalProducers {
   isOpen({ producerId, producerEpoch }: ProposingProducer): boolean {
     const producer = this.#producers.get(producerId);
     return producer?.written !== undefined && producer.epoch === producerEpoch;
+  }
+
+  /** The writer of the open transaction of this producer. */
+  writerOf(producerId: ProducerId): ProposingProducer {
+    const producer = this.#producers.get(producerId);
+    assert(producer?.written !== undefined, `producer ${producerId} has no open transaction`);
+    return { producerId, producerEpoch: producer.epoch };
   }
 
   /** Changes with each marker of the producer. See `OffsetsPermission`. */

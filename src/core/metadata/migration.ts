@@ -45,7 +45,28 @@ export function migrated(image: MetadataImage): MetadataImage {
 
 /** The name that a topic from this level has after the migration, unless another topic has it. */
 export function migratedName(name: string, level: number): string {
-  return level < (RESERVING_LEVELS.get(name) ?? 0) ? `${name}-renamed` : name;
+  return level < (RESERVING_LEVELS.get(name) ?? 0) ? candidateName(name, 1) : name;
+}
+
+/**
+ * The current name of the topic that an older release knew as `old`, for offsets that it stored without
+ * a topic id. The migration took the first free name, which is therefore the last one that exists.
+ */
+export function currentName(old: string, topics: Names): string {
+  const count = RESERVING_LEVELS.has(old) ? takenNamesCount(old, topics) : 0;
+  return count === 0 ? old : candidateName(old, count);
+}
+
+type Names = Pick<ReadonlySet<string>, "has">;
+
+function candidateName(old: string, count: number): string {
+  return count === 1 ? `${old}-renamed` : `${old}-renamed-${count}`;
+}
+
+function takenNamesCount(old: string, topics: Names): number {
+  let count = 0;
+  while (topics.has(candidateName(old, count + 1))) count++;
+  return count;
 }
 
 /** `evidence` says how this node knows that the cluster still runs an older release. */
@@ -74,10 +95,8 @@ function dormantMarks({ configs, metadataVersion, topicIds }: MetadataImage): Me
  */
 function renaming(image: MetadataImage, old: string): MetadataRecord[] {
   const topicId = image.topicIds.get(old);
-  const stem = migratedName(old, image.metadataVersion);
-  if (topicId === undefined || stem === old) return [];
-  let name = stem;
-  for (let count = 2; image.topicIds.has(name); count++) name = `${stem}-${count}`;
+  if (topicId === undefined || migratedName(old, image.metadataVersion) === old) return [];
+  const name = candidateName(old, takenNamesCount(old, image.topicIds) + 1);
   const acls = [...image.acls.values()].filter(
     ({ patternType, resourceName, resourceType }) =>
       resourceType === "topic" && patternType === "literal" && resourceName === old,

@@ -46,6 +46,10 @@ describe("a cluster at level 1", () => {
       TOPICS.map((name) => ({ name, assignment: [NODES], configs: SETTINGS })),
     );
     await write(first, "founded");
+    await admin.alterGroupOffsets(
+      "g",
+      TOPICS.map((topic) => ({ topic, partition: 0, offset: 1 })),
+    );
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -106,6 +110,8 @@ describe("a cluster at level 1", () => {
     expect((await admin.describeCluster()).metadataVersion).toBe(LOWEST);
     for (const name of ["orders", ...RESERVED.map((each) => `${each}-renamed`)]) {
       expect(await values(name)).toEqual(written);
+      const partitions = [{ topic: name, partition: 0 }];
+      expect(await admin.listGroupOffsets("g", { partitions })).toMatchObject([{ offset: 1 }]);
       const [config] = await admin.describeConfigs([{ type: "topic", name }]);
       expect(
         Object.fromEntries(config!.entries.map(({ key, value }) => [key, value])),

@@ -5,7 +5,7 @@
  *   offset value 0 to 4: 1 has an expiry of its own, 3 the leader epoch, 4 is 3 in flexible form
  *   group value 0 to 4: 1 rebalance timeouts, 2 time of the state, 3 instance ids, 4 flexible
  *
- * Ottla writes offset values in version 4 (1 with an expiry) and group values in version 3. A group in
+ * Ottla writes offset values in version 4 and group values in version 3. A group in
  * CompletingRebalance is written in version 4. Ottla adds two tagged fields, which Kafka's readers skip
  * (KIP-915). One marks CompletingRebalance, where Kafka sees empty assignments. The other is the topic
  * id of an offset, which distinguishes a deleted topic from a newer one with the same name.
@@ -42,7 +42,7 @@ export interface OffsetValue extends WideOffset {
   readonly commitTimestampMs: number;
   /** -1: as `offsets.retention.minutes` says. */
   readonly expireTimestampMs: number;
-  /** The id of the topic that it was committed for. Undefined in records written by Kafka. */
+  /** The id of the topic that it was committed for. Kafka stores none, nor did 0.6.0 with an expiry. */
   readonly topicId?: TopicId | undefined;
   /** From a mirror's source. The commit time is when it was read. From `metadata.version` 11. */
   readonly isCopied?: boolean;
@@ -95,7 +95,7 @@ const TOPIC_ID_TAG = 10_001;
 /** Holds the topic id of a copied offset, in place of `TOPIC_ID_TAG`. */
 const COPIED_TAG = 10_002;
 const MIRROR_SINCE_TAG = 10_003;
-/** The expiry of a commit on a mirror. Version 1, which has a field for it, has no tags. */
+/** The commit's own expiry. Version 1, which has a field for it, has no tags. */
 const EXPIRY_TAG = 10_004;
 const LOSS_EPOCH_TAG = 10_005;
 /** In place of the previous one. */
@@ -216,14 +216,9 @@ export function encodeOffsetValue(value: OffsetValue): Uint8Array {
   return writer.toBytes();
 }
 
-function offsetValueVersion({
-  expireTimestampMs,
-  lossEpoch,
-  mirrorSinceMs,
-  topicId,
-}: OffsetValue): number {
-  if (expireTimestampMs !== NONE && (mirrorSinceMs ?? lossEpoch) === undefined) return 1;
-  return topicId === undefined ? 3 : FLEXIBLE;
+function offsetValueVersion({ expireTimestampMs, topicId }: OffsetValue): number {
+  if (topicId !== undefined) return FLEXIBLE;
+  return expireTimestampMs === NONE ? 3 : 1;
 }
 
 /**

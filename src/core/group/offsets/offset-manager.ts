@@ -35,8 +35,10 @@ import {
   type OffsetValue,
   offsetKeysOf,
 } from "../offsets-topic/records.ts";
+import type { TransactionalProducers } from "../transactional-producers.ts";
 import { BARE_DORMANT_AFTER_MS, DORMANT_AFTER_MS, type Dormancy } from "./dormancy.ts";
 import { type LossOf, movesBack, type OnUnknownLoss } from "./losses.ts";
+import type { MisplacedOffset } from "./misplaced.ts";
 import { isStable, latestValue, type OffsetChange, type OffsetTable } from "./offset-table.ts";
 import { withExact } from "./wide-offset.ts";
 
@@ -185,12 +187,46 @@ export class OffsetManager {
     this.#propose(group, movesBack(group.offsets, ...losses));
   }
 
-  /** Deletes the offsets regardless of the group's subscriptions. */
-  drop(group: OffsetOwner, partitions: DeleteOffsets["partitions"]): void {
-    this.#propose(
-      group,
-      partitions.map(({ partition, topic }) => ({ topic, partition, value: undefined })),
-    );
+  /**
+   * Deletes the offsets of deleted topics, and moves those of renamed ones, also in open transactions.
+   * An old key is deleted after its copy, so the next coordinator repeats an interrupted move.
+   */
+  place(
+    group: OffsetOwner,
+    misplaced: readonly MisplacedOffset[],
+    producers: Pick<TransactionalProducers, "add" | "writerOf">,
+  ): void {
+    const table = group.offsets;
+    const deletion = ({ partition, topic }: MisplacedOffset): OffsetChange => ({
+      topic,
+      partition,
+      value: undefined,
+    });
+    // A deleted topic may have had the name that a renamed one has now.
+    this.#propose(group, misplaced.filter(({ renamed }) => renamed === undefined).map(deletion));
+    for (const old of misplaced) {
+      const { partition, renamed } = old;
+      const entry = table.get(old.topic, partition);
+      if (renamed === undefined || entry === undefined) continue;
+      const { id: topicId, name: topic } = renamed;
+      const copy = (value: OffsetValue): OffsetChange => ({
+        topic,
+        partition,
+        value: { ...value, topicId },
+      });
+      if (entry.value !== undefined) {
+        // The value is already committed, and a fetch that missed it would reset the consumer.
+        table.replay(copy(entry.value));
+        this.#propose(group, [copy(entry.value)]);
+      }
+      for (const { producerId, value } of entry.transactional) {
+        if (value === undefined) continue;
+        const writer = producers.writerOf(producerId);
+        this.#propose(group, [copy(value)], writer);
+        producers.add(writer, { table, topic, partition });
+      }
+      this.#propose(group, [deletion(old)]);
+    }
   }
 
   /**

@@ -4,7 +4,6 @@
  */
 
 import {
-  type DeleteOffsets,
   type GroupCall,
   type GroupResults,
   type Now,
@@ -13,9 +12,11 @@ import {
 } from "../../../core/group/calls.ts";
 import { DORMANT_OFFSETS_COUNT, type Dormancy } from "../../../core/group/offsets/dormancy.ts";
 import type { LossOf } from "../../../core/group/offsets/losses.ts";
+import type { MisplacedOffset, TopicOfOffset } from "../../../core/group/offsets/misplaced.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { currentName } from "../../../core/metadata/migration.ts";
 import { recoveriesOf } from "../../../core/metadata/recoveries.ts";
 import { type Offset, partitionKey, type TopicId } from "../../../core/model/ids.ts";
 import { holdsRedriveMarks } from "../../../core/queue/redrive-marks.ts";
@@ -30,8 +31,6 @@ export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
   readonly onShareGroups?: (() => void) | undefined;
   readonly onRebalancing: (groupId: string) => void;
   readonly isWatched: GroupShard["isWatched"];
-  /** Returns undefined if the topic does not exist. */
-  readonly topicIdOf: (topic: string) => TopicId | undefined;
   readonly newLogStarts: () => LogStarts;
 }
 
@@ -48,7 +47,8 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   readonly #options: GroupCoordinatorShardOptions;
   /** The names, by id, of topics that were deleted during the load. */
   readonly #deletedTopics = new Map<TopicId, string>();
-  #staleOffsets: DeleteOffsets[] = [];
+  /** By group. */
+  readonly #misplaced = new Map<string, readonly MisplacedOffset[]>();
   #expiring = false;
   #working = false;
   /** Counts the calls of `onLosses`. A later one ends the earlier. */
@@ -186,21 +186,21 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   }
 
   /**
-   * Finds offsets of topics that were deleted while the partition had no coordinator. The topic id
-   * reveals a topic that has since been recreated. This broker's metadata is at least as new as the
-   * record that made it leader, so it has every topic that an earlier coordinator accepted offsets for,
-   * unless that topic was deleted. Later deletions arrive through `onTopicDeleted`.
+   * Finds offsets of topics that were deleted or renamed while the partition had no coordinator. The
+   * topic id reveals a topic that has since been recreated. This broker's metadata is at least as new
+   * as the record that made it leader, so it has every topic that an earlier coordinator accepted offsets
+   * for, unless that topic was deleted. Later deletions arrive through `onTopicDeleted`.
    */
   protected override async afterReplay(): Promise<void> {
     const { clock, timers } = this.#ports;
-    const { topicIdOf } = this.#options;
+    const topicOf: TopicOfOffset = (name, topicId) => {
+      const { topicIds, topics } = this.#options.image();
+      return topics.get(topicId ?? topicIds.get(currentName(name, topicIds)) ?? "");
+    };
     let sliceMs = clock.monotonicMs();
     for (const groupId of this.machine.groupIds()) {
-      const found = this.machine.staleOffsets(groupId, (topic, topicId) => {
-        const current = topicIdOf(topic);
-        return current === undefined || (topicId !== undefined && topicId !== current);
-      });
-      if (found !== undefined) this.#staleOffsets.push(found);
+      const found = this.machine.misplacedOffsets(groupId, topicOf);
+      if (found.length > 0) this.#misplaced.set(groupId, found);
       if (clock.monotonicMs() - sliceMs < SLICE_MS) continue;
       await timers.yield();
       sliceMs = clock.monotonicMs();
@@ -208,8 +208,8 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   }
 
   protected override onLoaded({ durationMs, endOffset }: LoadSummary): void {
-    for (const stale of this.#staleOffsets) this.machine.dropOffsets(stale);
-    this.#staleOffsets = [];
+    for (const [groupId, found] of this.#misplaced) this.machine.placeOffsets(groupId, found);
+    this.#misplaced.clear();
     for (const [id, topic] of this.#deletedTopics) this.machine.onTopicDeleted(topic, id);
     this.#deletedTopics.clear();
     this.onLosses();

@@ -122,7 +122,6 @@ export class GroupCoordinator implements GroupApi {
           onShareGroups: options.onShareGroups,
           onRebalancing: (groupId) => this.#notifyWatchers(groupId),
           isWatched: (groupId, memberId) => this.#isWatched(groupId, memberId),
-          topicIdOf: (topic) => image().topicIds.get(topic),
           newLogStarts: options.newLogStarts,
         }),
     });

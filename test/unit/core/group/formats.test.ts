@@ -70,6 +70,11 @@ it.each([
     "0001000000000000000500036ec3a900000000000003e800000000000007d0",
   ],
   [
+    "with its own expiry and a topic id",
+    { ...OFFSET, topicId: "id", expireTimestampMs: 2_000 },
+    "0004000000000000000500000002046ec3a900000000000003e802914e026964944e0432303030",
+  ],
+  [
     "below -2^53",
     { ...OFFSET, offset: Number.MIN_SAFE_INTEGER, exactOffset: 1n - 2n ** 63n },
     "000380000000000000010000000200036ec3a900000000000003e8",

@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/delta.ts";
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
-import { migrated, migrationRecords } from "../../../../src/core/metadata/migration.ts";
+import {
+  currentName,
+  migrated,
+  migrationRecords,
+} from "../../../../src/core/metadata/migration.ts";
 import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
 import type { MetadataRecord } from "../../../../src/core/metadata/records.ts";
 import { isTieredTopic } from "../../../../src/core/metadata/remote-settings.ts";
@@ -69,6 +73,16 @@ test("a renamed topic does not take the name of another one", () => {
   const image = migrated(imageOf(recordsAt(7, ["__scheduled", "__scheduled-renamed"])));
   expect(image.topics.get("__scheduled")?.name).toBe("__scheduled-renamed-2");
   expect(image.topics.get("__scheduled-renamed")?.name).toBe("__scheduled-renamed");
+});
+
+test.each([
+  ["__scheduled", ["__scheduled"]],
+  ["__scheduled", ["__scheduled", "__scheduled-renamed"]],
+  ["__transaction_state", RESERVED],
+  ["orders", ["orders", "orders-renamed"]],
+])("the old name %s leads to its topic among %j", (old, names) => {
+  const { topicIds } = migrated(imageOf(recordsAt(1, names)));
+  expect(topicIds.get(currentName(old, topicIds))).toBe(old);
 });
 
 test("a migration that ends after any record is completed with the same result", () => {

@@ -230,6 +230,21 @@ describe("restored group offsets", () => {
     expect(restored(steps)).toEqual(offsets);
   });
 
+  test.each([
+    ["its topic's id", "old", ["__scheduled-renamed"]],
+    ["no id", undefined, ["__scheduled-renamed"]],
+    ["a deleted topic's id", "gone", []],
+  ])("an offset under a renamed topic's old name, with %s", (_, topicId, names) => {
+    const renamed = { ...topics[0], name: "__scheduled-renamed", topicId: "new" };
+    const positions = new GroupPositions([renamed as never]);
+    const times = { commitTimestampMs: 1, expireTimestampMs: -1 };
+    const stored = { offset: 4, leaderEpoch: 0, metadata: "", topicId, ...times };
+    positions.add(encodeOffsetKey("g", "__scheduled", 0), encodeOffsetValue(stored));
+    expect(positions.records(1).map(({ key, value }) => [key, decodeOffsetValue(value)])).toEqual(
+      names.map((name) => [encodeOffsetKey("g", name, 0), { ...stored, topicId: "new" }]),
+    );
+  });
+
   test("offsets of a topic that is not restored are dropped", () => {
     expect(restored([1], "gone")).toEqual([]);
   });

@@ -34,6 +34,14 @@ export function groupImage(
   };
 }
 
+/** The topic to commit for has another name, and the same id. */
+export function withTopicName(name: string, state: Partial<PartitionState> = {}): MetadataImage {
+  const topics = new Map(groupImage(state).topics);
+  topics.set(TOPIC_ID, { ...(topics.get(TOPIC_ID) as TopicImage), name });
+  const topicIds = new Map([...topics.values()].map((topic) => [topic.name, topic.id]));
+  return groupImage(state, { topics, topicIds });
+}
+
 export class GroupCluster {
   readonly cluster: ReplicaCluster;
   readonly coordinators: readonly GroupCoordinator[];

@@ -3,6 +3,7 @@ import { partitionOfGroup } from "../../../../src/core/group/offsets-topic/parti
 import type { MetadataImage, TopicImage } from "../../../../src/core/metadata/image.ts";
 import type { PartitionState } from "../../../../src/core/metadata/records.ts";
 import type { Offset } from "../../../../src/core/model/ids.ts";
+import type { GroupCoordinatorShard } from "../../../../src/server/coordinator/groups/group-coordinator-shard.ts";
 import {
   COMMITTED,
   GroupCluster,
@@ -12,6 +13,7 @@ import {
   OFFSETS_ID,
   TOPIC,
   TOPIC_ID,
+  withTopicName,
 } from "./group-cluster.ts";
 
 async function committedOn(groups: GroupCluster, id: number): Promise<readonly Offset[]> {
@@ -411,6 +413,29 @@ describe("another coordinator", () => {
     const commit = await groups.settle(groups.coordinatorOf(2).offsetCommit(member.commit([0, 6])));
     expect(commit.partitions).toMatchObject([{ error: undefined }]);
     expect(await committedOn(groups, 2)).toEqual([6]);
+  });
+
+  test("moves an offset without a topic id to the name that the migration gave its topic", async () => {
+    const groups = await GroupCluster.start({}, withTopicName("__scheduled"));
+    const request = (await groups.member(1)).commit([0, 5]);
+    const offsets = request.offsets.map((one) => ({ ...one, topic: "__scheduled" }));
+    // Only the coordinator adds the id, so this stores what an older release did.
+    const shard = groups.coordinatorOf(1).shardFor("g") as GroupCoordinatorShard;
+    await groups.settle(
+      shard.call("commit", (machine, token, now) =>
+        machine.commit(token, { ...request, offsets }, now),
+      ),
+    );
+    const topic = "__scheduled-renamed";
+    groups.publish(withTopicName(topic, { leader: 2, leaderEpoch: 2, partitionEpoch: 2 }));
+    await groups.cluster.until(() => groups.coordinatorOf(2).shardAt(0) !== undefined);
+    const fetch = () =>
+      groups.settle(groups.coordinatorOf(2).offsetFetch({ ...COMMITTED, partitions: null }));
+    expect((await fetch()).partitions).toContainEqual(
+      expect.objectContaining({ topic, offset: 5 }),
+    );
+    await groups.cluster.run(100);
+    expect((await fetch()).partitions).toMatchObject([{ topic, offset: 5 }]);
   });
 
   test("keeps what was committed of a topic that was recreated, though it hears late of the deletion", async () => {

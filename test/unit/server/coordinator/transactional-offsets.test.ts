@@ -10,6 +10,7 @@ import {
   OFFSETS_ID,
   TOPIC,
   TOPIC_ID,
+  withTopicName,
 } from "./group-cluster.ts";
 
 let groups: GroupCluster;
@@ -30,9 +31,10 @@ afterEach(() => {
 
 const sleep = (ms: number) => groups.settle(groups.cluster.member(1).memory.ports.timers.sleep(ms));
 
-async function failOver(): Promise<void> {
+/** `name` is that of the topic from now on. */
+async function failOver(name = TOPIC): Promise<void> {
   id++;
-  groups.publish(groupImage({ leader: id, leaderEpoch: id, partitionEpoch: id }));
+  groups.publish(withTopicName(name, { leader: id, leaderEpoch: id, partitionEpoch: id }));
   await sleep(500);
 }
 
@@ -104,6 +106,26 @@ test.each([
     expect(await fetch()).toBe(offset);
     await failOver();
     expect(await fetch()).toBe(offset);
+  },
+);
+
+test.each([
+  [true, 20],
+  [false, 10],
+])(
+  "offsets follow a renamed topic, also those of an open transaction (commit: %s)",
+  async (commits, offset) => {
+    const partitions = [{ topic: "renamed", partition: 0 }];
+    await start();
+    await commit(commitOf(10));
+    await commit(commitOf(20, 7));
+    await failOver("renamed");
+    expect(await fetch({ partitions, requireStable: false })).toBe(10);
+    expect(await fetch({ partitions })).toBe("UNSTABLE_OFFSET_COMMIT");
+    expect(await end(7, commits)).toBeUndefined();
+    expect([await fetch({ partitions }), await fetch()]).toEqual([offset, NONE]);
+    await failOver("renamed");
+    expect([await fetch({ partitions }), await fetch()]).toEqual([offset, NONE]);
   },
 );
 

@@ -10,6 +10,7 @@ import {
   decodeKey,
   decodeOffsetValue,
   encodeGroupValue,
+  encodeOffsetKey,
   encodeOffsetValue,
 } from "../../../../core/group/offsets-topic/records.ts";
 import {
@@ -17,6 +18,7 @@ import {
   type ShareRecord,
   stateRecord,
 } from "../../../../core/group/share/records.ts";
+import { currentName } from "../../../../core/metadata/migration.ts";
 import { NONE, type TopicId } from "../../../../core/model/ids.ts";
 import type { PlannedTopic } from "./plan.ts";
 
@@ -50,18 +52,24 @@ export class GroupPositions extends CommittedRecords {
       return { key, value: encodeGroupValue(group) };
     }
     if (decoded?.type !== "offset") return undefined;
-    const topic = this.#byName.get(decoded.topic);
-    const end = topic?.backups[decoded.partition]?.endOffset;
     const stored = decodeOffsetValue(value);
+    // The key has an old name if the migration has renamed the topic.
+    const topic =
+      stored.topicId === undefined
+        ? this.#byName.get(currentName(decoded.topic, this.#byName))
+        : this.#bySourceId.get(stored.topicId);
+    const end = topic?.backups[decoded.partition]?.endOffset;
     if (topic === undefined || end === undefined) return undefined;
-    if ((stored.topicId ?? topic.sourceId) !== topic.sourceId) return undefined;
     const beyond = stored.offset > end && {
       offset: end,
       exactOffset: undefined,
       leaderEpoch: NONE,
     };
     const offset = { ...stored, ...beyond, topicId: topic.topicId, commitTimestampMs: nowMs };
-    return { key, value: encodeOffsetValue(offset) };
+    return {
+      key: encodeOffsetKey(decoded.groupId, topic.name, decoded.partition),
+      value: encodeOffsetValue(offset),
+    };
   }
 
   #shareState(record: ShareRecord & { readonly type: "state" }): ProposedRecord | undefined {

@@ -7,10 +7,12 @@ import { fileURLToPath } from "node:url";
 import { createLocalJWKSet, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import { exponentialBackoffMs } from "../../core/base/backoff.ts";
 import type { OAuthSettings } from "../../core/config/security/login-config.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { groupsOfClaims } from "../../core/security/groups-claim.ts";
 import { userOfClaims } from "../../core/security/user-claim.ts";
 import type { TokenResult, TokenVerifier } from "../../ports/login-crypto.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { savedText } from "../system/saved-text.ts";
 
 const FETCH_TIMEOUT_MS = 5_000;
 const KEY_SET_BYTES = 1024 * 1024;
@@ -164,7 +166,7 @@ async function read(url: URL): Promise<string> {
     if (bytes > KEY_SET_BYTES) throw new KeySetError(`it has more than ${KEY_SET_BYTES} bytes`);
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString();
+  return savedText(Buffer.concat(chunks), { name: "it" });
 }
 
 async function open(url: URL): Promise<AsyncIterable<Uint8Array>> {
@@ -179,7 +181,7 @@ async function open(url: URL): Promise<AsyncIterable<Uint8Array>> {
 
 /** Other errors' messages can quote the URL or the content, and either may hold a secret. */
 function loadFailureOf(thrown: unknown): string {
-  if (thrown instanceof KeySetError) return thrown.message;
+  if (thrown instanceof KeySetError || thrown instanceof OttlaError) return thrown.message;
   if (thrown instanceof SyntaxError || thrown instanceof errors.JWKSInvalid) {
     return "it is not a JSON Web Key Set";
   }

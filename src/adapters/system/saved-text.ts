@@ -2,8 +2,6 @@
  * Decodes the text of users' files and requests. It is UTF-8, unless a byte order mark says UTF-16, which
  * Windows PowerShell writes. No encoding is guessed, because a wrong guess silently changes a name or a password.
  */
-import { isAscii } from "node:buffer";
-import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { type ErrorCode, OttlaError } from "../../core/model/errors.ts";
 
 export interface TextSource {
@@ -31,7 +29,15 @@ export function savedText(bytes: Uint8Array, source: TextSource): string {
   return decode(decoderFor(bytes), bytes, source, false);
 }
 
-/** The same for a stream, whose chunks it yields as UTF-8. A mark of UTF-8 stays in them. */
+/**
+ * The same for PEM. Its blocks are ASCII, and are checked by their parser. Tools write names around
+ * them in any encoding, so bytes that are not UTF-8 are no error. Throws only for damaged UTF-16.
+ */
+export function savedPem(bytes: Uint8Array, source: TextSource): string {
+  return decode(decoderFor(bytes, true), bytes, { ...source, allowsNul: true }, false);
+}
+
+/** Like `savedText` for a stream, whose chunks it yields as UTF-8. A mark of UTF-8 stays in them. */
 export async function* savedTextChunks(
   input: AsyncIterable<Uint8Array>,
   source: StreamSource,
@@ -40,7 +46,8 @@ export async function* savedTextChunks(
   let decoder: Decoder | undefined;
   for await (const chunk of input) {
     const bytes = head.length === 0 ? chunk : Buffer.concat([head, chunk]);
-    const mayStartMark = decoder === undefined && bytes.length < MARK_BYTES && !isAscii(bytes);
+    const mayStartMark =
+      decoder === undefined && bytes.length < MARK_BYTES && bytes.some((byte) => byte > 0x7f);
     head = Buffer.from(mayStartMark ? bytes : []);
     if (mayStartMark || bytes.length === 0) continue;
     decoder ??= decoderFor(bytes, source.keepsInvalidUtf8);
@@ -54,8 +61,13 @@ export async function* savedTextChunks(
 type Decoder = InstanceType<typeof TextDecoder>;
 
 function decoderFor(head: Uint8Array, keepsInvalidUtf8 = false): Decoder {
-  const encoding = getBOMEncoding(head) ?? "utf-8";
+  const encoding = encodingOf(head);
   return new TextDecoder(encoding, { fatal: encoding !== "utf-8" || !keepsInvalidUtf8 });
+}
+
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
 }
 
 function decode(decoder: Decoder, bytes: Uint8Array, source: TextSource, stream: boolean): string {

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { isIP, type Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { OttlaError } from "../../core/model/errors.ts";
+import { savedPem } from "../system/saved-text.ts";
 
 export type { Socket };
 
@@ -125,14 +126,14 @@ function readMaterial(options: TlsOptions): TlsMaterial {
       if (given === undefined) return undefined;
       return [given]
         .flat()
-        .map((each) => Buffer.from(each).toString())
+        .map((each) => savedPem(Buffer.from(each), { name: `tls.${name}`, field: `tls.${name}` }))
         .join("\n");
     }
     const field = `tls.${name}File`;
     // A key that is given in place of its path must not be quoted.
     if (path.includes("-----")) throw invalid(field, `is PEM text; give that as tls.${name}`);
     try {
-      return readFileSync(path, "utf8");
+      return savedPem(readFileSync(path), { name: path });
     } catch (thrown) {
       throw invalid(field, `cannot be read: ${(thrown as Error).message}`);
     }

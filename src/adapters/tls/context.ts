@@ -4,6 +4,7 @@ import { readFile, stat } from "node:fs/promises";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import type { Source, StoreSettings, TlsSettings } from "../../core/config/security/tls-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { savedText } from "../system/saved-text.ts";
 import { chooseCiphers } from "./cipher-suites.ts";
 import { chainOf, isIssuedBy, readStore, type StoreContent } from "./key-stores.ts";
 import { subjectOf, urisOf } from "./names.ts";
@@ -193,12 +194,12 @@ function storeOf(
   { contents }: TlsFiles,
   wanted: "keys" | "trust",
 ): StoreContent {
-  const textOf = (source: Source | undefined): string | undefined =>
-    source &&
-    contents
-      .get(source)
-      ?.toString()
-      .replace(/[\r\n]+$/, "");
+  const textOf = (source: Source | undefined): string | undefined => {
+    if (source === undefined) return undefined;
+    const origin = { name: nameOf(source), code: "INVALID_CONFIG", field: source.key } as const;
+    const text = "text" in source ? source.text : savedText(contents.get(source) as Buffer, origin);
+    return text.replace(/[\r\n]+$/, "");
+  };
   const passwords = {
     store: textOf(password),
     key: wanted === "keys" ? textOf(keyPassword) : undefined,
@@ -218,8 +219,11 @@ function storeOf(
 }
 
 function invalid(source: Source, problem: string): OttlaError {
+  return new OttlaError("INVALID_CONFIG", `${nameOf(source)} ${problem}`, { field: source.key });
+}
+
+function nameOf(source: Source): string {
   // A key that is pasted in place of a path must not reach the log.
   const isPath = "file" in source && !source.file.includes("-----");
-  const what = isPath ? `${source.key}: ${source.file}` : source.key;
-  return new OttlaError("INVALID_CONFIG", `${what} ${problem}`, { field: source.key });
+  return isPath ? `${source.key}: ${source.file}` : source.key;
 }

@@ -1,6 +1,7 @@
 /** Reads keys and certificates from PEM, PKCS12 and JKS. The content decides the format. */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { loadPackage } from "../system/load-package.ts";
+import { savedPem } from "../system/saved-text.ts";
 
 export interface StoreContent {
   readonly keys: readonly KeyObject[];
@@ -29,7 +30,10 @@ export function readStore(
       readJks(bytes, passwords, wanted),
     );
   }
-  if (bytes.includes("-----BEGIN ")) return readPem(bytes.toString("latin1"), passwords, wanted);
+  const text = explained("is not valid UTF-16; save it as UTF-8", () =>
+    savedPem(bytes, { name: "it" }),
+  );
+  if (text.includes("-----BEGIN ")) return readPem(text, passwords, wanted);
   if (bytes[0] !== DER_SEQUENCE) throw new Error("is not in PEM, PKCS12 or JKS format");
   return explained("is a damaged PKCS12 store, or its password is wrong", () =>
     readPkcs12(bytes, passwords),

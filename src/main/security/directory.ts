@@ -9,6 +9,7 @@ import {
   createFiles,
   manifestText,
   readManifest,
+  readPem,
   readText,
   refusal,
   replaceFiles,
@@ -210,7 +211,7 @@ export async function brokerCertificate(
 
 export function readAuthority(directory: string): Credentials {
   const { ca, caKey } = securityFiles(directory);
-  const authority = { cert: readText(ca), key: readText(caKey) };
+  const authority = { cert: readPem(ca), key: readPem(caKey) };
   if (!isP256Pair(authority)) throw refusal(`${caKey} is not the P-256 key of ${ca}`);
   const { validTo } = new X509Certificate(authority.cert);
   if (Date.parse(validTo) < Date.now()) {
@@ -220,7 +221,7 @@ export function readAuthority(directory: string): Credentials {
 }
 
 export function issuedAt({ cert, directory }: CertificateFiles): Issued {
-  const { validTo } = new X509Certificate(readText(cert));
+  const { validTo } = new X509Certificate(readPem(cert));
   return { directory, expires: new Date(validTo).toISOString() };
 }
 

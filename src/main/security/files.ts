@@ -1,6 +1,7 @@
 /** Reads and writes the files of a security directory. Only their owner may read them. */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { savedPem, savedText } from "../../adapters/system/saved-text.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { securityFiles } from "./layout.ts";
 import type { Manifest } from "./settings.ts";
@@ -12,7 +13,11 @@ export function refusal(message: string, field = "--directory"): OttlaError {
 }
 
 export function readText(path: string): string {
-  return readBytes(path).toString();
+  return savedText(readBytes(path), { name: path, field: "--directory" });
+}
+
+export function readPem(path: string): string {
+  return savedPem(readBytes(path), { name: path, field: "--directory" });
 }
 
 export function readBytes(path: string): Buffer {

@@ -9,6 +9,7 @@ import {
 } from "../../../core/config/remote/store-url.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { loadPackage } from "../../system/load-package.ts";
+import { savedText } from "../../system/saved-text.ts";
 import { CallLimit } from "../call-limit.ts";
 import { routeTo } from "./route.ts";
 
@@ -79,12 +80,12 @@ async function staticKeys(environment: NodeJS.ProcessEnv): Promise<Keys> {
   }
   const path = environment.AWS_SHARED_CREDENTIALS_FILE || join(homedir(), ".aws", "credentials");
   const name = environment.AWS_PROFILE || "default";
-  const text = await readFile(path, "utf8").catch(({ code }: NodeJS.ErrnoException) => {
+  const bytes = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
     throw wrong(
       `AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set, and ${path} cannot be read (${code}). For a role, add credentials=web-identity, container or instance to the URL`,
     );
   });
-  const profile = profileOf(text, name);
+  const profile = profileOf(savedText(bytes, { name: path, code: "INVALID_CONFIG" }), name);
   const [fileId, fileSecret] = [
     profile.get("aws_access_key_id"),
     profile.get("aws_secret_access_key"),

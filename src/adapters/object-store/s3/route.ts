@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import type http from "node:http";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { dialingAgent, POOLED } from "../../system/dialing-agent.ts";
+import { savedPem } from "../../system/saved-text.ts";
 import { proxyFor } from "./proxy.ts";
 
 export interface Route {
@@ -39,7 +40,7 @@ export async function routeTo(
 
 async function readAuthorities(path: string): Promise<string> {
   try {
-    const pem = await readFile(path, "utf8");
+    const pem = savedPem(await readFile(path), { name: path, code: "INVALID_CONFIG" });
     // TLS would ignore a file without a certificate.
     new X509Certificate(pem);
     return pem;

@@ -2,6 +2,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
+import { savedPem } from "../../../adapters/system/saved-text.ts";
 import { buildClientContext, readTlsFiles } from "../../../adapters/tls/context.ts";
 import { type TlsSettings, tlsSettingsOf } from "../../../core/config/security/tls-config.ts";
 import { type ClientProperties, invalid } from "./client-properties.ts";
@@ -71,7 +72,9 @@ async function withDirectoryRead(settings: TlsSettings): Promise<TlsSettings> {
   let text = "";
   // A removed authority often leaves a broken link, which OpenSSL skips too.
   for (const name of names.filter((each) => HASHED_NAME.test(each)))
-    text += await readFile(join(file, name), "latin1").catch(() => "");
+    text += await readFile(join(file, name))
+      .then((bytes) => savedPem(bytes, { name }))
+      .catch(() => "");
   if (text === "")
     throw invalid(
       key,

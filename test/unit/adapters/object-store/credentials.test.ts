@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { openObjectStore } from "../../../../src/adapters/object-store/open-object-store.ts";
+import { ENCODINGS } from "../../../support/encodings.ts";
 import { type Answer, answer, mockServer, STORED, s3Error } from "./mock-server.ts";
 
 const root = await mkdtemp(join(tmpdir(), "ottla-credentials-"));
@@ -43,6 +44,13 @@ describe("static keys", () => {
       AWS_SESSION_TOKEN: "t",
     };
     expect(await (await storeWith("static", variables)).signer()).toEqual(["id", "t"]);
+  });
+
+  it.each(ENCODINGS)("come from a file in %s", async (_, encode) => {
+    const path = join(root, "encoded");
+    await writeFile(path, encode("[default]\naws_access_key_id=id\naws_secret_access_key=s\n"));
+    const { signer } = await storeWith("static", { AWS_SHARED_CREDENTIALS_FILE: path });
+    expect(await signer()).toEqual(["id", undefined]);
   });
 
   it("come from a profile of the file, which is read again when they have expired", async () => {

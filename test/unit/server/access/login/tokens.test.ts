@@ -6,10 +6,11 @@ import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from "jose";
 import { afterAll, beforeEach, expect, it } from "vitest";
 import { JoseTokenVerifier } from "../../../../../src/adapters/login/jose-token-verifier.ts";
 import { createNodePorts } from "../../../../../src/adapters/node-ports.ts";
+import { ENCODINGS } from "../../../../support/encodings.ts";
 import { AUDIENCE, ISSUER, oauthProvider } from "../../../../support/oauth-provider.ts";
 
 const provider = await oauthProvider("one");
-let keySet: string | undefined;
+let keySet: string | Buffer | undefined;
 let loadsCount = 0;
 let nowMs = 0;
 let logs: string[] = [];
@@ -46,6 +47,11 @@ function open(audiences, issuer = ISSUER) {
 
 const outcomeOf = async (token: Promise<string> | string) =>
   (await verifier.verify(await token)).outcome;
+
+it.each(ENCODINGS)("reads a key set in %s", async (_, encode) => {
+  keySet = encode(provider.keySet);
+  expect(await outcomeOf(provider.token())).toBe("valid");
+});
 
 it("accepts a token until its expiry plus the clock skew", async () => {
   const exp = Math.floor(Date.now() / 1_000) - 5;

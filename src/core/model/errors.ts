@@ -843,7 +843,7 @@ export const ERRORS = {
     -1,
     false,
     "INVALID_ARGUMENT",
-    "Correct the file at the line that the message names.",
+    "Correct the file or its path, as the message says.",
   ),
   SCHEMA_NOT_FOUND: row(
     -1,

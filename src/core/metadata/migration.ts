@@ -69,14 +69,18 @@ function takenNamesCount(old: string, topics: Names): number {
   return count;
 }
 
-/** `evidence` says how this node knows that the cluster still runs an older release. */
-export function fullStopError(
-  level: number,
-  evidence: string = "its controller runs an older release",
-): OttlaError {
+/**
+ * `evidence` says how a node whose own data has this level knows that an older release still runs. The
+ * cluster may have a higher level by now. Without it, the level is from an older controller's refusal.
+ */
+export function fullStopError(level: number, evidence?: string): OttlaError {
+  const known =
+    evidence === undefined
+      ? `the cluster is at metadata.version ${level}, and its controller runs an older release`
+      : `this node's data is at metadata.version ${level}, and ${evidence}`;
   return new OttlaError(
     "FULL_STOP_REQUIRED",
-    `the cluster is at metadata.version ${level}, and ${evidence}; this release can join a running cluster only from level ${LOWEST_METADATA_VERSION}`,
+    `${known}; this release can join a running cluster only from level ${LOWEST_METADATA_VERSION}`,
     { field: "metadata.version" },
   );
 }

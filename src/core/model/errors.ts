@@ -788,7 +788,7 @@ export const ERRORS = {
     -1,
     false,
     "FAILED_PRECONDITION",
-    "Stop every node, and then start them all with this release. To avoid downtime, start this node with its old release again, roll the cluster to 0.6.0, run `ottla cluster upgrade`, and then roll to this release. Read docs/upgrading.md first.",
+    "Stop every node, and then start them all with this release. To avoid downtime, start this node with its old release again, roll the cluster to 0.6.0, run `ottla cluster upgrade`, and then roll to this release. If the cluster already has level 13, because this node was down while 0.6.0 raised it, just start this node once with 0.6.0. Read docs/upgrading.md first.",
   ),
   NEWER_RELEASE_REQUIRED: row(
     -1,

@@ -3,6 +3,7 @@ import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/de
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
 import {
   currentName,
+  fullStopError,
   migrated,
   migrationRecords,
 } from "../../../../src/core/metadata/migration.ts";
@@ -10,6 +11,7 @@ import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/reco
 import type { MetadataRecord } from "../../../../src/core/metadata/records.ts";
 import { isTieredTopic } from "../../../../src/core/metadata/remote-settings.ts";
 import { pointOf } from "../../../../src/server/backup/restore/core/plan.ts";
+import { olderNodesError } from "../../../../src/server/quorum/older-nodes.ts";
 import { contentsOf } from "../../server/backup/restore/points.ts";
 
 const RESERVED = ["__transaction_state", "__scheduled"];
@@ -100,4 +102,11 @@ test("a restore point of level 9 has the user's __scheduled under its new name",
   const { backups, image } = pointOf(contentsOf([{ name: "__scheduled", id: "own" }]));
   expect([...image.topicIds]).toEqual([["__scheduled-renamed", "own"]]);
   expect(backups.get("own")).toMatchObject([{ endOffset: 10 }]);
+});
+
+test("a refusal names the cluster's level only if its controller has told it", () => {
+  expect(olderNodesError(12, [{ node: { id: 2 } } as never])?.message).toMatch(
+    /^this node's data is at metadata.version 12, and these nodes still run an older release: 2;/,
+  );
+  expect(fullStopError(12).message).toMatch(/^the cluster is at metadata.version 12, /);
 });

@@ -16,9 +16,10 @@ const IN_COMMAND = new Set([
   ...["@grpc/grpc-js", "classic-level", "cli-progress", "commander", "lossless-json", "pino"],
   ...["prom-client", "protobufjs", "string-width", "zod", "@marcbachmann/cel-js", "jose"],
   ...["http-proxy-agent", "https-proxy-agent", "@peculiar/x509", "level", "openid-client"],
+  "@exodus/bytes",
 ]);
-/** What every client loads. */
-const IN_LIBRARY = new Set(["@grpc/grpc-js", "protobufjs"]);
+/** What every client loads, and a package that has no CommonJS form. */
+const IN_LIBRARY = new Set(["@grpc/grpc-js", "protobufjs", "@exodus/bytes"]);
 /**
  * What the entry points get in place of these packages. The index of grpc-js also loads its server and
  * every load balancer. 64-bit integers are numbers (proto/int64.mjs).

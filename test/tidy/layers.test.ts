@@ -70,7 +70,7 @@ const LAYERS = {
   "server/recovery": layer(NODE),
   "server/access": layer(`${DATA} ${server("coordinator operations queues schedules backup")}`),
   "server/broker": layer(`${NODE} ${server("controller queues schedules backup access")}`),
-  "adapters/system": layer(`${COMMON} ports`, "node:"),
+  "adapters/system": layer(`${COMMON} ports`, "node: @exodus/bytes"),
   "adapters/http2": layer(`${COMMON} adapters/system`, GRPC),
   "adapters/grpc": layer(`${COMMON} adapters/system adapters/http2`, GRPC),
   adapters: layer(

@@ -2,6 +2,7 @@
  * Decodes the text of users' files and requests. It is UTF-8, unless a byte order mark says UTF-16, which
  * Windows PowerShell writes. No encoding is guessed, because a wrong guess silently changes a name or a password.
  */
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { type ErrorCode, OttlaError } from "../../core/model/errors.ts";
 
 export interface TextSource {
@@ -61,13 +62,8 @@ export async function* savedTextChunks(
 type Decoder = InstanceType<typeof TextDecoder>;
 
 function decoderFor(head: Uint8Array, keepsInvalidUtf8 = false): Decoder {
-  const encoding = encodingOf(head);
+  const encoding = getBOMEncoding(head) ?? "utf-8";
   return new TextDecoder(encoding, { fatal: encoding !== "utf-8" || !keepsInvalidUtf8 });
-}
-
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
 }
 
 function decode(decoder: Decoder, bytes: Uint8Array, source: TextSource, stream: boolean): string {

@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import { isIP, type Socket } from "node:net";
 import { connect, createSecureContext, type SecureContext } from "node:tls";
 import { OttlaError } from "../../core/model/errors.ts";
-import { savedPem } from "../system/saved-text.ts";
 
 export type { Socket };
 
@@ -126,14 +125,14 @@ function readMaterial(options: TlsOptions): TlsMaterial {
       if (given === undefined) return undefined;
       return [given]
         .flat()
-        .map((each) => savedPem(Buffer.from(each), { name: `tls.${name}`, field: `tls.${name}` }))
+        .map((each) => Buffer.from(each).toString())
         .join("\n");
     }
     const field = `tls.${name}File`;
     // A key that is given in place of its path must not be quoted.
     if (path.includes("-----")) throw invalid(field, `is PEM text; give that as tls.${name}`);
     try {
-      return savedPem(readFileSync(path), { name: path });
+      return readFileSync(path, "utf8");
     } catch (thrown) {
       throw invalid(field, `cannot be read: ${(thrown as Error).message}`);
     }
@@ -163,7 +162,10 @@ function checkCertificate(field: string, pem: string): void {
   try {
     new X509Certificate(pem);
   } catch {
-    throw invalid(field, `has no PEM certificate; give PEM text, or a PEM file as ${field}File`);
+    throw invalid(
+      field,
+      `has no PEM certificate; give PEM text, or a PEM file in UTF-8 as ${field}File`,
+    );
   }
 }
 

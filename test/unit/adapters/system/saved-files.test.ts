@@ -50,15 +50,6 @@ describe.each([...ENCODINGS, ["Latin-1 around its blocks", afterLatin1] as const
       expect((await brokerContext(encode, Buffer.from(PASSWORD))).subject).toBe("CN=broker-1");
     });
 
-    it("is a client's authority, certificate and key", () => {
-      const files = { certFile: saved("cert", encode(cert)), keyFile: saved("key", encode(key)) };
-      expect(new ClientTls({ ca: encode(ca), ...files }).current()).toEqual({
-        ca: expect.stringContaining(ca),
-        cert: expect.stringContaining(cert),
-        key: expect.stringContaining(key),
-      });
-    });
-
     it("is the authority of an object store, or of a security directory", async () => {
       const path = saved("ca", encode(ca));
       expect((await routeTo(new URL("https://127.0.0.1"), {}, path)).ca).toContain(ca);
@@ -66,6 +57,14 @@ describe.each([...ENCODINGS, ["Latin-1 around its blocks", afterLatin1] as const
     });
   },
 );
+
+it("a client, which loads no decoder, says how to save a PEM file in UTF-16", () => {
+  const caFile = saved("ca", Buffer.from(`\ufeff${ca}`, "utf16le"));
+  expect(() => new ClientTls({ caFile }).current()).toThrow("a PEM file in UTF-8");
+  expect(new ClientTls({ caFile: saved("ca", Buffer.from(`\ufeff${ca}`)) }).current().ca).toContain(
+    ca,
+  );
+});
 
 it.each(ENCODINGS)("a password file in %s gives its password", async (_, encode) => {
   const bytes = encode(`${PASSWORD}\r\n`);

@@ -51,10 +51,12 @@ export function listedNames(described: readonly string[], lists: Lists): Listed 
       continue;
     }
     const places = namesAt(index, described, lists);
-    const found =
-      places.length === 1 ? places : places.filter((each) => each === former.name || each === name);
-    if (found.length === 0 || (found.length > 1 && !found.every(wasCopied))) doubtful.push(name);
-    else for (const each of found) names.add(each);
+    const named = places.filter((each) => each === former.name || each === name);
+    // The new name may still be that of a column that was left out.
+    const isContested = named.length > 1 || sentNames(copied.layout).includes(name);
+    if (places.length === 1) names.add(places[0]!);
+    else if (named.length === 0 || (isContested && !named.every(wasCopied))) doubtful.push(name);
+    else for (const each of named) names.add(each);
   }
   const lacking = byName.filter(
     (name) => !wasCopied(name) || !described.includes(name) || names.has(name),

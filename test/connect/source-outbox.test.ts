@@ -63,6 +63,39 @@ it("leaves a row that cannot be sent in the table, with the reason, and sends th
   );
 });
 
+it("sends a row as its transaction left it, and one whose error is cleared", async () => {
+  const test = await sourceCase(world, OUTBOX, outbox);
+  const run = await test.follow();
+  const large = "to_jsonb((SELECT string_agg(md5(i::text), '') FROM generate_series(1, 400) i))";
+  await test.sql(`INSERT INTO outbox (topic, key, value) VALUES ('elsewhere', 'a', ${large}), ('no good', 'b', ${large});
+    UPDATE outbox SET topic = DEFAULT, key = 'c' WHERE key = 'a'`);
+  await expect
+    .poll(() => test.sql("SELECT key FROM outbox WHERE error <> ''"))
+    .toEqual([{ key: "b" }]);
+  expect(run.stderr).not.toContain("too late");
+  await test.sql("UPDATE outbox SET topic = DEFAULT, error = NULL");
+  await run.until("it warns", () => run.stderr.includes("was updated too late"));
+  await run.until("all are sent", async () => (await test.sql("SELECT FROM outbox")).length === 0);
+  const records = await recordsOf(world, test.name);
+  expect(records.map(({ key, value }) => `${key} ${value!.length}`)).toEqual([
+    "c 12802",
+    "b 12802",
+  ]);
+  expect(await values("elsewhere")).toEqual([]);
+});
+
+it("sends a new row that has the id of the last one, as after a restore", async () => {
+  const test = await sourceCase(world, OUTBOX, outbox);
+  const run = await test.follow();
+  await test.sql("INSERT INTO outbox (value) VALUES ('1')");
+  await expect.poll(() => test.sql("SELECT FROM outbox"), { interval: 10 }).toEqual([]);
+  await run.stop("SIGKILL");
+  await test.sql("ALTER TABLE outbox ALTER id RESTART; INSERT INTO outbox (value) VALUES ('2')");
+  await expect.poll(async () => (await test.command("drop", test.file, test.name)).code).toBe(0);
+  await test.follow();
+  expect(await values(test.name)).toEqual(["1", "2"]);
+});
+
 it("demands a zone for deliver_at", async () => {
   const test = await sourceCase(world, OUTBOX.replace("timestamptz", "timestamp(3)"), outbox);
   await test.sql((await test.refusal()).match(/ALTER TABLE.*;/)![0]);
@@ -76,7 +109,8 @@ it("sends each row once after a kill before the deletion, and after a lost slot"
   const locker = await test.session();
   await locker.query("SELECT pg_advisory_lock(1)");
   await test.sql(`CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
-    CREATE TRIGGER wait BEFORE DELETE ON outbox EXECUTE FUNCTION wait(); INSERT INTO outbox (value) VALUES ('1')`);
+    CREATE TRIGGER wait BEFORE DELETE ON outbox EXECUTE FUNCTION wait();
+    INSERT INTO outbox (key, value, headers, deliver_at) VALUES ('é', '1', '{"a": 1}', '2020-01-01 10:00+02')`);
   const waiting = "FROM pg_locks WHERE locktype = 'advisory' AND NOT granted";
   await run.until(
     "the deletion waits",

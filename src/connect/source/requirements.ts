@@ -124,7 +124,7 @@ export function tableFindings(
     );
     need(part.isLogged, `${partName} is not logged`, `ALTER TABLE ${partName} SET LOGGED;`);
   }
-  // An outbox needs only its insertions, which are always whole.
+  // An outbox needs only its insertions, which are always whole, and the updates of their own transaction.
   if (!isOutbox || table.parts.some(({ identity }) => identity !== "d"))
     findings.push(...wholeRowFindings(table, server));
   const left = table.columns.filter(

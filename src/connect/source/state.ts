@@ -19,6 +19,8 @@ export interface Handled {
   readonly sent: readonly string[];
   /** The ids for each reason. */
   readonly refused: readonly (readonly [error: string, ids: readonly string[]])[];
+  /** Of each row's content: first the sent ones, and then the refused ones. */
+  readonly digests: readonly string[];
 }
 
 export type TableKey = "outbox" | `topic ${string}`;

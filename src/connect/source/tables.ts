@@ -144,6 +144,12 @@ export class Tables {
     if (topic === undefined) {
       if (change.kind === "insert")
         this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
+      if (change.kind === "update" && !this.#outbox!.update(shape.columns, change, origin.xid)) {
+        this.#askForSnapshot(wanted);
+        this.#warn(
+          `a row of ${quoteTable(wanted)} was updated too late, after it was sent or refused. A snapshot sends it if it is still in the table. Insert a new row instead`,
+        );
+      }
     } else if (!topic.change(shape, change, origin, !this.#partlyLogged.has(wanted))) {
       this.#skip(wanted);
     }

@@ -36,6 +36,11 @@ export class Writer {
     this.bytes += bytes + RECORD_BYTES;
   }
 
+  /** Counts a record that is added just before the commit. */
+  reserve(bytes: number): void {
+    this.bytes += bytes + RECORD_BYTES;
+  }
+
   remove(topic: string, records: ReadonlySet<RecordInput>): void {
     this.#records.set(
       topic,

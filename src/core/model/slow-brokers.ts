@@ -11,23 +11,20 @@ export const SLOW = {
    */
   fasterTimes: 4,
 
-  /** What a broker measures of its own storage, and when the controller acts on it. */
+  /** Between pings, test writes and reports. They add little load, and a round has enough for an average. */
+  tickMs: 500,
+  /** A storage operation, a ping or a round trip that takes this long is stuck, and no longer just slow. */
+  stuckMs: 2_000,
+  /**
+   * A fault that has lasted this long is no restart, and writes have timed out over it. A stall or a slow
+   * operation is remembered for as long, because a busy machine has quick moments.
+   */
+  lastingMs: 10_000,
+
+  /** What a broker measures of its own storage. */
   disk: {
-    /** From this age of an operation on, brokers make test writes, to have a result when it is stuck. */
-    probeFromMs: 500,
-    /** An operation that takes this long is stuck, and brokers with faster disks take over. */
-    stuckMs: 2_000,
-    /**
-     * Until then the broker stays in an ISR that would be too small without it, because slow writes are
-     * better than failed ones. After it, writes time out anyway.
-     */
-    hungMs: 10_000,
-    /** Between test writes, so that they add little load. */
-    probePauseMs: 500,
     /** For this long, a successful test write proves that the disk works. */
     proofMs: 1_500,
-    /** A slow operation is remembered for one to two windows, because a busy disk has quick moments. */
-    windowMs: 10_000,
     /** A report that is later than this shows that the process lacks CPU. */
     lateMs: 50,
     /** An operation is many steps, and each waits for the CPU. A report shows only the longest wait. */
@@ -38,17 +35,13 @@ export const SLOW = {
 
   /** What a broker measures of its peers. */
   peers: {
-    /** Between pings and reports, so that a round has enough samples for an average. */
-    tickMs: 500,
     /** In a larger cluster the peers take turns, which bounds the pings and the size of a heartbeat. */
     perTickCount: 4,
-    /** A peer that is silent for this long is reported as unreachable, instead of as slow. */
-    unreachableMs: 2_000,
     /** How often a broker with a replication backlog times its own pauses, which its peers cannot see. */
     pauseProbeMs: 10,
   },
 
-  /** When the active controller sets a broker aside, and takes it back. */
+  /** When a broker is set aside, and taken back. */
   verdicts: {
     /** A broker that has missed this many heartbeats neither reports nor is judged. */
     missedHeartbeatsCount: 4,
@@ -60,8 +53,6 @@ export const SLOW = {
     doublingsCount: 4,
     /** A broker's repeats are forgotten after it has been back for this long. */
     forgetMs: 30 * 60_000,
-    /** A link must be reported for this long while both ends send heartbeats, to rule out a restart. */
-    failedLinkMs: 8_000,
     /** A broker that does this many times the work of its peers is busy, and not faulty. */
     busyTimes: 1.25,
     /** Below this CPU use, a difference between brokers does not explain a delay. 100 is one core. */
@@ -73,29 +64,33 @@ export const SLOW = {
   },
 } as const;
 
-const { disk, fasterTimes, peers, verdicts } = SLOW;
+/** Whether a broker or disk that takes `latencyMs` is clearly better than one that takes `slowerMs`. */
+export function isMuchFaster(latencyMs: number, slowerMs: number): boolean {
+  return latencyMs * SLOW.fasterTimes < slowerMs;
+}
+
+const { disk, fasterTimes, lastingMs, peers, stuckMs, tickMs, verdicts } = SLOW;
 
 assert(
-  disk.probeFromMs + disk.stuckMs / fasterTimes < disk.stuckMs,
+  tickMs + stuckMs / fasterTimes < stuckMs,
   "a much faster disk must finish its test write before the operation counts as stuck",
 );
 assert(
-  disk.stuckMs < disk.hungMs && disk.hungMs < disk.excusedMs,
+  stuckMs < lastingMs && lastingMs < disk.excusedMs,
   "a disk is first stuck, then hung, and only then judged without regard to the CPU",
 );
 assert(
-  disk.probePauseMs + disk.stuckMs / fasterTimes <= disk.proofMs,
+  tickMs + stuckMs / fasterTimes <= disk.proofMs,
   "a fast disk must renew its proof before that expires",
 );
-assert(disk.stuckMs < disk.windowMs, "a disk that was just stuck must not count as fast");
-assert(2 * peers.tickMs < peers.unreachableMs, "one lost ping must not make a peer unreachable");
-assert(peers.pauseProbeMs < peers.tickMs, "each report must have timed the broker's pauses");
+assert(2 * tickMs < stuckMs, "one lost ping must not make a peer unreachable");
+assert(peers.pauseProbeMs < tickMs, "each report must have timed the broker's pauses");
 assert(
-  peers.tickMs < verdicts.roundMs && verdicts.scanMs < verdicts.roundMs,
+  tickMs < verdicts.roundMs && verdicts.scanMs < verdicts.roundMs,
   "a round must have several reports, and its verdict must take effect within the next",
 );
 assert(
-  peers.unreachableMs + verdicts.failedLinkMs < verdicts.roundsCount * verdicts.roundMs,
+  lastingMs < verdicts.roundsCount * verdicts.roundMs,
   "a failed link must be named as the cause before its broker counts as slow",
 );
 assert(

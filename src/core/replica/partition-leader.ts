@@ -17,7 +17,7 @@
 import { assert } from "../base/assert.ts";
 import type { PartitionState } from "../metadata/records.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch } from "../model/ids.ts";
-import { STUCK_MS } from "../model/slow-disk.ts";
+import { SLOW } from "../model/slow-brokers.ts";
 
 export interface PartitionLeaderOptions {
   readonly self: BrokerId;
@@ -364,7 +364,7 @@ export class PartitionLeader {
       }
       const brokerEpoch = epochOf(id);
       follower.admissible = brokerEpoch === follower.brokerEpoch && (needsSlow || !slow.has(id));
-      follower.joiningMs = slow.has(id) ? STUCK_MS : JOINING_MS + roundTripMs(id);
+      follower.joiningMs = slow.has(id) ? SLOW.stuckMs : JOINING_MS + roundTripMs(id);
       // A lagging member holds the high watermark back, so it would pass the rule for joining.
       // Members are therefore checked only against the rule for leaving.
       if (this.#state.isr.includes(id)) {

@@ -8,6 +8,8 @@ import { decideFenceBrokers } from "../../core/metadata/decide/brokers/fence-bro
 import { decideStuckBroker } from "../../core/metadata/decide/brokers/stuck-broker.ts";
 import { decideUnfenceBroker } from "../../core/metadata/decide/brokers/unfence-broker.ts";
 import { decideReconcile } from "../../core/metadata/decide/partitions/reconcile.ts";
+import type { DiskComparison } from "../../core/metadata/health/disk-comparison.ts";
+import { isRegistered, type Judge } from "../../core/metadata/health/judge.ts";
 import { restingGapMs } from "../../core/metadata/heartbeat-pace.ts";
 import type { MetadataImage, TopicImage } from "../../core/metadata/image.ts";
 import { isUncleanAllowed } from "../../core/metadata/image-configs.ts";
@@ -19,19 +21,15 @@ import type { Ports } from "../../ports/ports.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
 import { RECONNECT_LONGEST_MS } from "../quorum/voter-link.ts";
 import type { ActiveTerm } from "./active-term.ts";
-import type { BrokerLiveness } from "./broker-liveness.ts";
-import { compareDisks, type DiskComparison } from "./disk-comparison.ts";
 import { ElectionWait, type Peers } from "./election-wait.ts";
 import type { LeaveReason } from "./isr-log.ts";
 
 export interface BrokerFencingOptions {
   readonly config: BrokerConfig;
   readonly active: ActiveTerm;
-  readonly liveness: BrokerLiveness;
+  readonly judge: Judge;
   readonly log: MetadataLog;
   readonly committedImage: () => MetadataImage;
-  /** The last heartbeat of each session. */
-  readonly heartbeats: () => readonly Heartbeat[];
   /** Commits the records, if there are any. */
   readonly change: (
     purpose: string,
@@ -76,7 +74,7 @@ export class BrokerFencing {
   /** Fences or unfences the broker as its heartbeat requests. Returns whether it is to shut down. */
   onHeartbeat(heartbeat: Heartbeat): boolean {
     const { brokerId, disk, logEnds, wantFence, wantShutdown } = heartbeat;
-    if (!this.#isRegistered(heartbeat)) return false;
+    if (!isRegistered(this.#active.image, heartbeat)) return false;
     const { fenced, inControlledShutdown } = this.#active.image.brokers.get(brokerId) ?? {};
     this.#noteReports(logEnds ?? []);
     if (fenced) {
@@ -126,7 +124,7 @@ export class BrokerFencing {
     const broker = this.#active.image.brokers.get(brokerId);
     if (broker === undefined || broker.fenced) return false;
     const nowMs = this.#ports.clock.monotonicMs();
-    const verdict = this.#options.liveness.verdict(brokerId, broker.incarnationId, nowMs);
+    const verdict = this.#options.judge.liveness.verdict(brokerId, broker.incarnationId, nowMs);
     if (verdict === "unheard" && !this.#hasWaitedForUnheard(nowMs)) return true;
     return verdict !== "alive" && this.#deadSinceMs !== undefined;
   }
@@ -180,7 +178,7 @@ export class BrokerFencing {
 
   /** The reason for each unfenced broker that is dead at `atMs` unless it is heard before. */
   #deadAt(atMs: number, nowMs = atMs): ReadonlyMap<BrokerId, string> {
-    const { liveness } = this.#options;
+    const { liveness } = this.#options.judge;
     const dead = new Map<BrokerId, string>();
     const unheard: BrokerId[] = [];
     for (const { id, incarnationId, fenced } of this.#active.image.brokers.values()) {
@@ -201,8 +199,10 @@ export class BrokerFencing {
 
   /** When this node can be reached again, a broker's Raft stream may be back before its session. */
   #isReconnecting(id: BrokerId, nowMs: number): boolean {
-    const { liveness, log } = this.#options;
-    return !liveness.isConnected(id) && log.hasDialledSince(id, nowMs - 2 * RECONNECT_LONGEST_MS);
+    const { judge, log } = this.#options;
+    return (
+      !judge.liveness.isConnected(id) && log.hasDialledSince(id, nowMs - 2 * RECONNECT_LONGEST_MS)
+    );
   }
 
   #hasWaitedForUnheard(nowMs: number): boolean {
@@ -310,7 +310,7 @@ export class BrokerFencing {
   }
 
   #peers(): Peers {
-    const { config, liveness, log } = this.#options;
+    const { config, judge, log } = this.#options;
     const { brokers } = this.#active.image;
     // A broker follows the metadata log while it recovers its logs, before it opens a session.
     const following = log
@@ -319,29 +319,17 @@ export class BrokerFencing {
     return {
       isStarting: (id) => id === config.nodeId || following.some(({ node }) => node.id === id),
       isHeardSince: (id, sinceMs) =>
-        liveness.isHeardSince(id, brokers.get(id)?.incarnationId ?? "", sinceMs),
+        judge.liveness.isHeardSince(id, brokers.get(id)?.incarnationId ?? "", sinceMs),
     };
   }
 
-  #compareDisks({ brokerId, disk }: Heartbeat): DiskComparison {
-    const others = this.#heartbeats().filter((one) => one.brokerId !== brokerId);
-    return compareDisks(disk?.pendingMs ?? 0, others);
-  }
-
-  /** The last heartbeats of the registered brokers that are alive. */
-  #heartbeats(): readonly Heartbeat[] {
-    const { heartbeats, liveness } = this.#options;
+  #compareDisks(heartbeat: Heartbeat): DiskComparison {
     const nowMs = this.#ports.clock.monotonicMs();
-    return heartbeats().filter(
-      (one) =>
-        this.#isRegistered(one) &&
-        liveness.verdict(one.brokerId, one.incarnationId, nowMs) === "alive",
-    );
+    return this.#options.judge.compareDisk(this.#active.image, heartbeat, nowMs);
   }
 
-  #isRegistered({ brokerId, brokerEpoch, incarnationId }: Heartbeat): boolean {
-    const broker = this.#active.image.brokers.get(brokerId);
-    return broker?.incarnationId === incarnationId && broker.epoch === brokerEpoch;
+  #heartbeats(): readonly Heartbeat[] {
+    return this.#options.judge.living(this.#active.image, this.#ports.clock.monotonicMs());
   }
 }
 

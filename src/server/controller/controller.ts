@@ -5,10 +5,13 @@
  */
 
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { configNumber } from "../../core/config/values.ts";
 import { hasLeadersToMove } from "../../core/metadata/decide/brokers/controlled-shutdown.ts";
+import { withoutPreference } from "../../core/metadata/decide/brokers/hand-over.ts";
 import { decideLabels, decideProfile } from "../../core/metadata/decide/brokers/heartbeat-facts.ts";
 import { decideFoundCluster } from "../../core/metadata/decide/found-cluster.ts";
 import { decideListedVoters } from "../../core/metadata/decide/voters/change-voters.ts";
+import { Judge } from "../../core/metadata/health/judge.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { migrationRecords, needsMigration } from "../../core/metadata/migration.ts";
 import type {
@@ -30,14 +33,13 @@ import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { ClockExchange, ClusterClock } from "../quorum/cluster-clock.ts";
+import type { NodeHealth } from "../quorum/leader-choice.ts";
 import type { LeadershipListener, MetadataLoader } from "../quorum/metadata-loader.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
 import { olderNodesError } from "../quorum/older-nodes.ts";
-import type { LostSessions } from "../quorum/raft-reach.ts";
 import { ActiveTerm } from "./active-term.ts";
 import { AutoRepair } from "./auto-repair.ts";
 import { BrokerFencing } from "./broker-fencing.ts";
-import { BrokerLiveness } from "./broker-liveness.ts";
 import { countNoElections } from "./committed-changes.ts";
 import { showCluster, showLimits, showPlacement } from "./controller-metrics.ts";
 import { MetadataChanges } from "./metadata-changes.ts";
@@ -80,7 +82,7 @@ export class Controller implements LeadershipListener {
   readonly #clock: ClusterClock;
   readonly #loader: MetadataLoader;
   readonly #log: () => MetadataLog;
-  readonly #liveness: BrokerLiveness;
+  readonly #judge: Judge;
   readonly #changes: MetadataChanges;
   readonly #moves: PartitionMoves;
   readonly #repair: AutoRepair;
@@ -107,11 +109,14 @@ export class Controller implements LeadershipListener {
     this.#clock = options.clock;
     this.#loader = loader;
     this.#log = options.log;
-    this.#liveness = new BrokerLiveness(config);
+    const thresholdMs = configNumber("broker", "broker.slow.threshold.ms", config);
+    const heartbeats = this.#heartbeats;
+    this.#judge = new Judge({ ...config, thresholdMs, heartbeats }, ports.clock.monotonicMs());
     const committedImage = () => loader.image;
     const changes = new MetadataChanges(ports, { committedImage, isClosed: () => this.#closed });
     this.#changes = changes;
-    const forElections = (image: MetadataImage) => this.#setAside?.forElections(image) ?? image;
+    const forElections = (image: MetadataImage) =>
+      withoutPreference(image, this.#judge.verdicts.setAside);
     this.#moves = new PartitionMoves(ports, {
       config,
       changes,
@@ -121,7 +126,7 @@ export class Controller implements LeadershipListener {
     this.#repair = new AutoRepair(ports, { config, changes, loader, quorum: this.#quorum });
     const deletions = new RecentDeletions(ports.clock, {
       committedImage,
-      heartbeats: this.#heartbeats,
+      heartbeats,
       keptMs: 2 * config.sessionTimeoutMs,
     });
     loader.subscribe((delta, image) => deletions.onMetadata(delta, image));
@@ -131,7 +136,7 @@ export class Controller implements LeadershipListener {
       changes,
       committedImage,
       deletions,
-      liveness: this.#liveness,
+      liveness: this.#judge.liveness,
       log: options.log,
       quorum: this.#quorum,
       active: () => this.#active,
@@ -159,7 +164,7 @@ export class Controller implements LeadershipListener {
       set("kafka_controller_kafkacontroller_lastcommittedrecordoffset", {}, commitIndex);
       if (!active) return;
       set("ottla_controller_pending_requests", {}, this.#requests.pendingCount);
-      showCluster(set, loader.image, this.#setAside?.all ?? []);
+      showCluster(set, loader.image, this.#judge.verdicts.setAside);
       showLimits(set, loader.image, config.properties);
       const quorum = describeQuorum(this.#log(), config.sessionTimeoutMs);
       showPlacement(set, loader.image, quorum, this.#repair.wait);
@@ -171,7 +176,13 @@ export class Controller implements LeadershipListener {
     return this.#active !== undefined;
   }
 
-  readonly lostSessions: LostSessions = () => this.#liveness.lost(this.#ports.clock.monotonicMs());
+  readonly health: NodeHealth = {
+    lostSessions: () => this.#judge.liveness.lost(this.#ports.clock.monotonicMs()),
+    isSlow: (id) => {
+      const node = this.#loader.image.brokers.get(id);
+      return node !== undefined && this.#judge.isSlow(node);
+    },
+  };
 
   /** Accepts a broker's session stream. */
   accept(stream: Stream): void {
@@ -214,22 +225,14 @@ export class Controller implements LeadershipListener {
     this.#changes.start(active, "migrate the cluster", migrationRecords(active.image), {
       failed: () => this.#log().resign(),
     });
-    const heartbeats = this.#heartbeats;
-    this.#setAside = new SetAsideBrokers(this.#ports, {
-      config: this.#config,
-      active,
-      liveness: this.#liveness,
-      log: this.#log(),
-      changes: this.#changes,
-      heartbeats,
-    });
+    const { verdicts } = this.#judge;
+    this.#setAside = new SetAsideBrokers(this.#ports, { active, verdicts, changes: this.#changes });
     this.#fencing = new BrokerFencing(this.#ports, {
       config: this.#config,
       active,
-      liveness: this.#liveness,
+      judge: this.#judge,
       log: this.#log(),
       committedImage: () => this.#loader.image,
-      heartbeats,
       change: (purpose, records, outcomes) =>
         this.#changes.start(active, purpose, records, outcomes),
     });
@@ -296,7 +299,7 @@ export class Controller implements LeadershipListener {
     if (!this.#sessions.delete(session)) return;
     session.clocks.close();
     const { clock, timers } = this.#ports;
-    const graceMs = this.#liveness.ended(session, clock.monotonicMs());
+    const graceMs = this.#judge.liveness.ended(session, clock.monotonicMs());
     if (graceMs === undefined) return;
     timers.after(graceMs + EARLY_TIMER_MS, () => this.#fenceDeadBrokers());
   }
@@ -312,16 +315,16 @@ export class Controller implements LeadershipListener {
     session.heartbeat = heartbeat;
     session.clocks.receive(brokerId, heartbeat);
     const nowMs = this.#ports.clock.monotonicMs();
-    this.#liveness.heard(session, heartbeat, nowMs);
-    if ((heartbeat.disk?.pendingMs ?? 0) > SLOW.disk.probeFromMs && this.#sessions.size > 1) {
+    this.#judge.liveness.heard(session, heartbeat, nowMs);
+    if ((heartbeat.disk?.pendingMs ?? 0) > SLOW.tickMs && this.#sessions.size > 1) {
       this.#probeUntilMs = nowMs + 2 * this.#config.heartbeatIntervalMs;
     }
-    if (earlier === undefined) {
-      this.#endOlder(incarnationId);
-      this.#setAside?.onFirstHeartbeat(heartbeat);
-    }
+    if (earlier === undefined) this.#endOlder(incarnationId);
     if (!this.#sessions.has(session)) return;
     const active = this.#active;
+    // The verdicts are not stored, so a voter that has restarted learns them from the brokers.
+    if (nowMs - (active?.sinceMs ?? nowMs) <= this.#config.sessionTimeoutMs)
+      this.#judge.verdicts.adopt(heartbeat.setAside ?? []);
     if (active?.accepting === true) {
       this.#changes.start(active, "store a machine", decideLabels(active.image, heartbeat));
     }
@@ -355,6 +358,8 @@ export class Controller implements LeadershipListener {
     this.#noticeStall(nowMs);
     this.#lastTickMs = nowMs;
     this.#fenceDeadBrokers();
+    const now = { monotonicMs: nowMs, wallMs: this.#ports.clock.wallMs() };
+    this.#judge.observe(this.#active?.image ?? this.#loader.image, now);
     if (this.#active?.accepting === true) this.#fencing?.settle();
     if (this.#active?.accepting === true) this.#moves.advanceJob(this.#active);
     if (this.#active?.accepting === true) this.#setAside?.tick();
@@ -362,7 +367,7 @@ export class Controller implements LeadershipListener {
     if (this.#active?.accepting === true) this.#followListedVoters(this.#active);
     if (this.#moves.isBalancing) this.#moves.balance(this.#active);
     const { brokers } = this.#loader.image;
-    this.#liveness.forget(
+    this.#judge.liveness.forget(
       nowMs,
       (id, incarnation) => brokers.get(id)?.incarnationId === incarnation,
     );
@@ -383,7 +388,7 @@ export class Controller implements LeadershipListener {
     const lateMs = nowMs - this.#lastTickMs - TICK_MS;
     if (lateMs <= STALL_MS) return;
     this.#ports.logger.warn("the event loop was stalled", { lateMs });
-    this.#liveness.stalled(lateMs, nowMs);
+    this.#judge.liveness.stalled(lateMs, nowMs);
     this.#graceUntilMs = Number.POSITIVE_INFINITY;
     this.#drainInput().catch((error: unknown) => this.#changes.failed("drain", error));
   }
@@ -437,7 +442,7 @@ export class Controller implements LeadershipListener {
       (fenced ||
         (broker.inControlledShutdown && !hasLeadersToMove(active.image, heartbeat.brokerId)));
     const mayShutDown = heartbeat.wantShutdown && stopped;
-    const setAside = this.#setAside?.all ?? [];
+    const { setAside } = this.#judge.verdicts;
     const verdicts = setAside.length === 0 ? {} : { setAside };
     stream.send({ active: true, registered, fenced, mayShutDown, ...status, ...verdicts });
   }

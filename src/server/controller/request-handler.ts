@@ -11,6 +11,7 @@ import type {
 import { decideRegisterBroker } from "../../core/metadata/decide/brokers/register-broker.ts";
 import { decideAssignDirectories } from "../../core/metadata/decide/brokers/replica-reports.ts";
 import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
+import type { BrokerLiveness } from "../../core/metadata/health/liveness.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { isMutation } from "../../core/metadata/mutation-quota.ts";
 import { STATEFUL_REQUESTS } from "../../core/metadata/requests.ts";
@@ -26,7 +27,6 @@ import type { ActiveTerm } from "./active-term.ts";
 import type { AutoRepair } from "./auto-repair.ts";
 import { AWAIT_VOTERS_MS, awaitsVoter } from "./awaited-voters.ts";
 import { type BrokerFencing, PARTITIONS_PER_DECISION } from "./broker-fencing.ts";
-import type { BrokerLiveness } from "./broker-liveness.ts";
 import { decideRequest, isRequestName, parseRequest } from "./decisions.ts";
 import type { LeaveReason } from "./isr-log.ts";
 import type { MetadataChanges } from "./metadata-changes.ts";

@@ -39,8 +39,8 @@ export class DiskWatch {
       if (ms > ageMs) [slowest, ageMs] = [part, ms];
     }
     const pendingMs = Math.ceil(this.#withoutCpuWaits(ageMs, nowMs));
-    const stuck = pendingMs > SLOW.disk.stuckMs ? slowest : "";
-    if (stuck !== "" && nowMs - this.#warnedMs >= SLOW.disk.windowMs) {
+    const stuck = pendingMs > SLOW.stuckMs ? slowest : "";
+    if (stuck !== "" && nowMs - this.#warnedMs >= SLOW.lastingMs) {
       this.#warnedMs = nowMs;
       this.#ports.logger.warn("a storage operation is slow", { storage: stuck, pendingMs });
     }
@@ -65,7 +65,7 @@ export class DiskWatch {
     const { clock, files } = this.#ports;
     const sinceMs = clock.monotonicMs();
     if (this.#closed || this.#probe !== undefined) return;
-    if (sinceMs - this.#probed.atMs < SLOW.disk.probePauseMs) return;
+    if (sinceMs - this.#probed.atMs < SLOW.tickMs) return;
     const writes = this.#options
       .directories()
       .map((directory) => files.replace(`${directory}/latency-probe`, utf8("ok\n")));
@@ -100,7 +100,7 @@ export class DiskWatch {
 
   /** Returns the slowest recent operation, this one included. */
   #remember(latencyMs: number): number {
-    const number = Math.floor(this.#ports.clock.monotonicMs() / SLOW.disk.windowMs);
+    const number = Math.floor(this.#ports.clock.monotonicMs() / SLOW.lastingMs);
     const last = this.#window;
     if (number !== last.number) {
       const slowestBeforeMs = number === last.number + 1 ? last.slowestMs : 0;

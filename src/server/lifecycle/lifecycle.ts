@@ -22,7 +22,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
 import type { SetAsideBroker } from "../../core/model/set-aside.ts";
-import { STUCK_MS } from "../../core/model/slow-disk.ts";
+import { SLOW } from "../../core/model/slow-brokers.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Controller } from "../controller/controller.ts";
@@ -171,10 +171,7 @@ export class Lifecycle {
         ...this.#condition(),
       }),
       writesCount: () => logs.appendedCount,
-      onAnswer: (voter, tookMs) => {
-        this.#peerWatch.onHeartbeatAnswer(voter, tookMs);
-        this.metadataLog.onHeartbeatAnswer(voter.id, tookMs);
-      },
+      onAnswer: (voter, tookMs) => this.#peerWatch.onHeartbeatAnswer(voter, tookMs),
       onActiveStatus: ({ reportStorage, setAside = [] }) => {
         if (reportStorage && this.#replicasStarted) sendStorageReport();
         this.#setAside = setAside;
@@ -345,7 +342,7 @@ export class Lifecycle {
     if (this.#waitsForItsVote())
       return "the broker is not a voter of the metadata quorum again yet";
     // A hung disk keeps the fencing out of the local metadata.
-    const isHung = this.metadataLog.pendingWriteMs() >= STUCK_MS;
+    const isHung = this.metadataLog.pendingWriteMs() >= SLOW.stuckMs;
     if (own.fenced || (isHung && this.session.isFenced))
       return "the controller keeps the broker fenced";
     // A lost quorum is not enough: it would take every broker out of its load balancer at once.

@@ -59,7 +59,7 @@ export async function openMetadata(
       electionTimeoutMs: config.electionTimeoutMs,
       reconnectGraceMs: config.sessionReconnectMs,
       sessionTimeoutMs: config.sessionTimeoutMs,
-      lostSessions: () => controller?.lostSessions() ?? new Map(),
+      health: () => controller?.health,
       snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
       clusterId: logs.clusterId,
       formationDelayMs: config.formationDelayMs,

@@ -58,7 +58,7 @@ export class PeerWatch {
     this.#channel = new CallChannel(ports, options, PING);
     this.#uplink = new UplinkWatch(ports);
     this.#last = { atMs: ports.clock.monotonicMs(), cpuMs: ports.cpuMs?.() ?? 0 };
-    this.#timer = ports.timers.every(SLOW.peers.tickMs, () => this.#tick());
+    this.#timer = ports.timers.every(SLOW.tickMs, () => this.#tick());
   }
 
   /** Undefined while this node is fenced, or if it holds no partitions. */
@@ -106,7 +106,7 @@ export class PeerWatch {
     for (const [id, { unansweredSinceMs = nowMs, latest }] of this.#peers) {
       const lastMs = Math.max(0, ...latest.map(({ tookMs }) => tookMs));
       const sinceMs = Math.min(unansweredSinceMs, replicas.fetchBrokenSinceMs(id) ?? nowMs);
-      if (nowMs - sinceMs > SLOW.peers.unreachableMs) unreachable.push(id);
+      if (nowMs - sinceMs > SLOW.stuckMs) unreachable.push(id);
       else responses.set(id, Math.max(lastMs, nowMs - unansweredSinceMs));
     }
     const waits = replicas.takeWaits().filter(({ brokerId: id }) => id === self || turn.has(id));
@@ -161,16 +161,14 @@ export class PeerWatch {
   #noteAnswer(pings: Pings, sentMs: number): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const all = [...pings.latest, { sentMs, tookMs: nowMs - sentMs }];
-    pings.latest = all.filter((ping) => nowMs - ping.sentMs <= SLOW.peers.unreachableMs);
+    pings.latest = all.filter((ping) => nowMs - ping.sentMs <= SLOW.stuckMs);
     pings.unansweredSinceMs = undefined;
   }
 
   #cpuPercent(nowMs: number): number {
     const { atMs, cpuMs } = this.#last;
     this.#last = { atMs: nowMs, cpuMs: this.#ports.cpuMs?.() ?? 0 };
-    return Math.round(
-      (100 * (this.#last.cpuMs - cpuMs)) / Math.max(SLOW.peers.tickMs, nowMs - atMs),
-    );
+    return Math.round((100 * (this.#last.cpuMs - cpuMs)) / Math.max(SLOW.tickMs, nowMs - atMs));
   }
 }
 

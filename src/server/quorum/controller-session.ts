@@ -318,7 +318,11 @@ export class ControllerSession {
       for (const link of this.#links) link.dropIfSilent(this.#allowedSilenceMs(link));
       const heartbeat = this.#heartbeat();
       if (this.#maySkip(heartbeat)) this.#lastSent = undefined;
-      else this.#send(heartbeat);
+      else
+        this.#send(
+          heartbeat,
+          this.#links.filter((link) => !link.isBackedUp),
+        );
       return;
     }
     for (const link of this.#links) link.excuseSilence(lateMs);
@@ -330,9 +334,9 @@ export class ControllerSession {
     );
   }
 
-  #send(heartbeat: Heartbeat): void {
+  #send(heartbeat: Heartbeat, links = this.#links): void {
     this.#lastSent = { heartbeat, writesCount: this.#options.writesCount?.() };
-    for (const link of this.#links) link.sendHeartbeat(heartbeat);
+    for (const link of links) link.sendHeartbeat(heartbeat);
   }
 
   #maySkip(heartbeat: Heartbeat): boolean {

@@ -38,6 +38,8 @@ export interface MetadataLogStatus {
   /** `unformed` means that the node is waiting for all voters to report an empty log. */
   readonly role: "unformed" | "observer" | "follower" | "candidate" | "leader";
   readonly leaderId: BrokerId;
+  /** This voter has judged its leader to be slow, and votes to replace it. */
+  readonly hasSlowLeader?: boolean;
   readonly term: Term;
   /** -1 if the node has not voted in this term. */
   readonly votedForId: BrokerId;

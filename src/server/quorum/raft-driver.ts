@@ -20,7 +20,7 @@ import { LIMITS } from "../../core/model/limits.ts";
 import { majorityCount } from "../../core/model/majority.ts";
 import { LOWEST_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import type { HistogramName } from "../../core/model/metrics.ts";
-import { isMuchFaster, STUCK_MS } from "../../core/model/slow-disk.ts";
+import { isMuchFaster, SLOW } from "../../core/model/slow-brokers.ts";
 import { decodeVoters, includesNode } from "../../core/raft/membership.ts";
 import {
   type RaftEntry,
@@ -38,11 +38,10 @@ import { nextFormationStep, type RaftHello } from "./cluster-formation.ts";
 import { committedDigest, contradicts } from "./committed-digest.ts";
 import { type DialList, dialListOf, NOBODY } from "./dial-list.ts";
 import { EarlyCampaigns } from "./early-campaigns.ts";
-import { LateLeader } from "./late-leader.ts";
+import { LeaderChoice, type NodeHealth } from "./leader-choice.ts";
 import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./metadata-log.ts";
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
 import { RaftProposals } from "./raft-proposals.ts";
-import { type LostSessions, RaftReach } from "./raft-reach.ts";
 import { SnapshotSender } from "./raft-snapshot-sender.ts";
 import { type SnapshotSettings, SnapshotWriter } from "./raft-snapshot-writer.ts";
 import { TICK_MS } from "./raft-tick.ts";
@@ -57,8 +56,8 @@ export interface RaftDriverOptions extends ConfiguredVotersOptions, SnapshotSett
   readonly reconnectGraceMs: number;
   /** `broker.session.timeout.ms`. A leader keeps the streams of a node that pauses for less. */
   readonly sessionTimeoutMs?: number;
-  /** Default: none, and the reach follows the Raft streams alone. */
-  readonly lostSessions?: LostSessions | undefined;
+  /** Default: no node is slow, and the reach follows the Raft streams alone. */
+  readonly health?: () => NodeHealth | undefined;
   /** The cluster that the data directory belongs to, or undefined if there is none yet. */
   readonly clusterId: ClusterId | undefined;
   /** A running cluster has this long to dial an empty node, which then founds none. Default 0. */
@@ -94,8 +93,7 @@ export class RaftDriver implements MetadataLog {
   readonly #snapshots: SnapshotWriter;
   readonly #voters: WantedVoters;
   readonly #campaigns: EarlyCampaigns;
-  readonly #reach: RaftReach;
-  readonly #lateLeader: LateLeader;
+  readonly #choice: LeaderChoice;
   readonly #turns: OncePerTurn;
   readonly #timerMs: number;
   readonly #tickTimer: Timer;
@@ -111,6 +109,8 @@ export class RaftDriver implements MetadataLog {
   /** The term for which `becomeActive` was called on the state machine. */
   #activeTerm: Term | undefined;
   #announced: { readonly leaderId: BrokerId; readonly term: Term };
+  /** The last term whose leader this node has known. */
+  #ledTerm: Term = NONE;
   /** Includes former voters, because a voter's old identity is removed before its new one is added. */
   readonly #voterDirectories = new Map<BrokerId, string>();
   /** `othersMs`: how long the other voters took to commit the write's first entry without this one. */
@@ -163,7 +163,7 @@ export class RaftDriver implements MetadataLog {
         observer: !this.#voters.mayVote,
         recoveries: options.stateMachine.recoveries ?? [],
         committed: committedDigest(this.#raft, ports.codecs.crc32c),
-        reach: this.#reach.reach,
+        reach: this.#choice.reach,
         lowestLevel: LOWEST_METADATA_VERSION,
         ...(this.#dialList.voters.length > 0 && { voters: this.#dialList.voters }),
       }),
@@ -176,8 +176,7 @@ export class RaftDriver implements MetadataLog {
       onLost: (node) => this.#onLost(node),
       onMoved: () => this.onVoters(),
     });
-    this.#reach = new RaftReach(ports.logger, this.#peers, options.lostSessions);
-    this.#lateLeader = new LateLeader(this.#peers, SILENCE_MS);
+    this.#choice = new LeaderChoice(ports.logger, this.#peers, () => options.health?.());
     const core = { raft: () => this.#raft, isClosing: () => this.#closing !== undefined };
     this.#snapshots = new SnapshotWriter(ports, log, { ...options, ...core });
     this.#campaigns = new EarlyCampaigns(ports, {
@@ -340,6 +339,7 @@ export class RaftDriver implements MetadataLog {
       clusterId: this.#clusterId,
       role: this.#membership === "joined" ? raft.role : "unformed",
       leaderId: raft.leader?.id ?? NONE,
+      hasSlowLeader: this.#choice.hasSlowLeader(raft),
       term: raft.term,
       votedForId: raft.votedFor?.id ?? NONE,
       commitIndex: raft.commitIndex,
@@ -364,7 +364,7 @@ export class RaftDriver implements MetadataLog {
   }
 
   isBestConnected(): boolean {
-    return this.#reach.isBestConnected(this.#raft, this.#ports.clock.monotonicMs());
+    return this.#choice.isBestConnected(this.#raft, this.#ports.clock.monotonicMs());
   }
 
   hellos(): readonly RaftHello[] {
@@ -373,11 +373,6 @@ export class RaftDriver implements MetadataLog {
 
   hasDialledSince(id: BrokerId, sinceMs: number): boolean {
     return this.#peers.hasDialledSince(id, sinceMs);
-  }
-
-  /** A voter has answered a heartbeat of this broker's session. */
-  onHeartbeatAnswer(id: BrokerId, tookMs: number): void {
-    this.#lateLeader.onAnswer(this.#raft, id, tookMs, this.#ports.clock.monotonicMs());
   }
 
   transferLeadership(): void {
@@ -429,6 +424,9 @@ export class RaftDriver implements MetadataLog {
       return;
     }
     this.#resignAfterStall();
+    // A voter that hears its leader refuses to vote, so a slow leader's messages must not count.
+    if (message.type === "vote-request" && this.#choice.hasSlowLeader(this.#raft))
+      this.#raft.leaderUnreachable();
     this.#raft.step(message);
     this.#scheduleIfNeeded();
   }
@@ -445,7 +443,7 @@ export class RaftDriver implements MetadataLog {
 
   #onLost(node: RaftNode): void {
     this.#raft.setContacts(this.#peers.connected());
-    this.#reach.measure(this.#raft);
+    this.#choice.measure(this.#raft);
     this.#campaigns.onLost(node);
   }
 
@@ -529,7 +527,7 @@ export class RaftDriver implements MetadataLog {
         this.#voters.maybeReplaceVoter(this.#raft, this.#peers);
       }
     }
-    this.#reach.tick(this.#raft, nowMs);
+    this.#choice.tick(this.#raft, nowMs);
     this.#endSilentStreams(nowMs);
     this.#sender.forgetIdle(nowMs);
     this.#scheduleIfNeeded();
@@ -544,7 +542,7 @@ export class RaftDriver implements MetadataLog {
     if (writing === undefined || this.#raft.commitIndex <= this.#raft.durableIndex) return false;
     const pendingMs = this.pendingWriteMs();
     writing.othersMs ??= pendingMs;
-    return pendingMs > STUCK_MS && isMuchFaster(writing.othersMs, pendingMs);
+    return pendingMs > SLOW.stuckMs && isMuchFaster(writing.othersMs, pendingMs);
   }
 
   /**
@@ -783,7 +781,10 @@ export class RaftDriver implements MetadataLog {
     if (leaderId !== this.#announced.leaderId || raft.term !== this.#announced.term) {
       this.#announced = { leaderId, term: raft.term };
       if (leaderId !== NONE) {
-        this.#ports.meter.count("ottla_raft_leader_changes_total", {}, 1);
+        // A follower finds the same leader again after a pre-vote that failed.
+        if (raft.term !== this.#ledTerm)
+          this.#ports.meter.count("ottla_raft_leader_changes_total", {}, 1);
+        this.#ledTerm = raft.term;
         this.#campaigns.cancel();
       }
       stateMachine.leaderChanged(leaderId, raft.term);

@@ -203,18 +203,6 @@ export class RaftPeers {
     }
   }
 
-  /** Closes the node's streams that were open at `sinceMs`. Whatever they still carry is discarded. */
-  endLagging(node: RaftNode, sinceMs: number): void {
-    const links = this.#byNode.get(nodeKey(node)) ?? [];
-    const old = links.filter(({ openedMs }) => openedMs < sinceMs);
-    if (old.length === 0) return;
-    this.#ports.logger.warn("Closing a metadata quorum stream whose messages arrive late", {
-      node,
-      action: "Check the bandwidth between this node and that one.",
-    });
-    for (const link of old) this.#drop(link);
-  }
-
   /** Resets the silence timers after a stall of this process, which is not the peers' fault. */
   resetSilenceTimers(): void {
     const nowMs = this.#ports.clock.monotonicMs();

@@ -42,6 +42,11 @@ export const RECONNECT_LONGEST_MS = 500;
 const RECONNECT_BACKOFF = { firstMs: 50, maxMs: RECONNECT_LONGEST_MS };
 /** The shortest of this many round trips is the distance. The others include pauses and queues. */
 const ROUND_TRIPS_COUNT = 8;
+/**
+ * On a thin link, more heartbeats would form a queue without end, and an ISR request would wait behind it.
+ * With fewer, a distant voter would hear them too seldom.
+ */
+const UNANSWERED_COUNT = 4;
 
 export class VoterLink {
   /** A new address is used for the next stream. */
@@ -52,6 +57,8 @@ export class VoterLink {
   #stream: PeerStream<ControllerUp, ControllerDown> | undefined;
   #status: VoterStatus | undefined;
   #lastHeardMs = 0;
+  /** When the latest heartbeats without an answer were sent. */
+  #unansweredMs: readonly number[] = [];
   #roundTripsMs: readonly number[] = [];
   #lastRequestId = 0;
   #reconnectsCount = 0;
@@ -73,6 +80,7 @@ export class VoterLink {
     if (this.#closed || this.#stream !== undefined) return;
     const stream = this.#ports.network.open(this.voter, "controller");
     this.#stream = stream;
+    this.#unansweredMs = [];
     this.#lastHeardMs = this.#ports.clock.monotonicMs();
     stream.onMessage = (message) => {
       if (this.#stream === stream) this.#onMessage(message);
@@ -86,7 +94,14 @@ export class VoterLink {
   sendHeartbeat(heartbeat: Heartbeat = this.#options.heartbeat()): void {
     const { clocks } = this.#options;
     const roundTripMs = this.#roundTripsMs.length > 0 ? Math.min(...this.#roundTripsMs) : undefined;
-    this.#stream?.send({ roundTripMs, ...clocks.stamp(), ...heartbeat });
+    const stamp = clocks.stamp();
+    this.#unansweredMs = [...this.#unansweredMs, stamp.sentMs ?? 0].slice(-UNANSWERED_COUNT);
+    this.#stream?.send({ roundTripMs, ...stamp, ...heartbeat });
+  }
+
+  /** Whether the next regular heartbeat must wait for an answer. */
+  get isBackedUp(): boolean {
+    return this.#unansweredMs.length === UNANSWERED_COUNT;
   }
 
   /**
@@ -142,6 +157,9 @@ export class VoterLink {
       // A status that the voter sends unasked repeats its last echo.
       const isAnswer = message.echoMs !== this.#status?.echoMs;
       this.#status = message;
+      // This node's own controller echoes nothing.
+      const answeredMs = message.echoMs || Number.POSITIVE_INFINITY;
+      this.#unansweredMs = this.#unansweredMs.filter((sentMs) => sentMs > answeredMs);
       if (message.echoMs && isAnswer) {
         const tookMs = Math.max(0, Math.floor(this.#lastHeardMs) - message.echoMs);
         this.#roundTripsMs = [...this.#roundTripsMs, tookMs].slice(-ROUND_TRIPS_COUNT);

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const FENCING_MUTANTS: readonly Mutant[] = [
   {
     name: "any-stuck-disk-is-fenced",
-    file: "src/server/controller/disk-comparison.ts",
+    file: "src/core/metadata/health/disk-comparison.ts",
     find: "const slowestMs = disk?.slowestMs;",
     replace: "const slowestMs = 0;",
     scenario: "all-disks-slow",
@@ -68,9 +68,9 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "only-quick-disks-take-over",
-    file: "src/core/model/slow-disk.ts",
-    find: "return latencyMs * SLOW.fasterTimes < pendingMs;",
-    replace: "return latencyMs * SLOW.fasterTimes < STUCK_MS;",
+    file: "src/core/model/slow-brokers.ts",
+    find: "return latencyMs * SLOW.fasterTimes < slowerMs;",
+    replace: "return latencyMs * SLOW.fasterTimes < SLOW.stuckMs;",
     scenario: "hung-among-slow-disks",
     seeds: "cluster",
   },
@@ -92,7 +92,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "late-heartbeat-is-death",
-    file: "src/server/controller/broker-liveness.ts",
+    file: "src/core/metadata/health/liveness.ts",
     find: "silentMs > this.#sessionTimeoutMs ?",
     replace: "nowMs - incarnation.lastHeardMs > 260 ?",
     scenario: "all-brokers-starved",

@@ -27,7 +27,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "session-times-out-early",
-    file: "src/server/controller/broker-liveness.ts",
+    file: "src/core/metadata/health/liveness.ts",
     find: 'silentMs > this.#sessionTimeoutMs ? "silent"',
     replace: 'silentMs > this.#sessionTimeoutMs - 500 ? "silent"',
     scenario: "allowed-pause",
@@ -59,7 +59,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "controller-fences-before-it-hands-over",
-    file: "src/server/quorum/raft-reach.ts",
+    file: "src/server/quorum/leader-choice.ts",
     find: "return this.#successor(raft, nowMs) === undefined;",
     replace: "return this.#successor(raft, nowMs) === undefined || this.#checkedMs !== nowMs;",
     scenario: "controller-out-of-brokers-reach",
@@ -84,14 +84,14 @@ export const LINK_MUTANTS: readonly Mutant[] = [
   {
     name: "voters-report-a-loss-late",
     file: "src/server/quorum/raft-driver.ts",
-    find: "this.#reach.measure(this.#raft);",
+    find: "this.#choice.measure(this.#raft);",
     replace: "",
     scenario: "lost-brokers-are-fenced-in-time",
     seeds: "cluster",
   },
   {
     name: "reconnect-ignores-the-distance",
-    file: "src/server/controller/broker-liveness.ts",
+    file: "src/core/metadata/health/liveness.ts",
     find: "RECONNECT_ROUND_TRIPS_COUNT * incarnation.roundTripMs",
     replace: "0",
     scenario: "distant-broker-survives-a-reset",
@@ -99,9 +99,9 @@ export const LINK_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "return-needs-half-the-threshold",
-    file: "src/core/metadata/broker-verdicts.ts",
-    find: "slownessIn(round, this.#thresholdMs, busy)",
-    replace: "slownessIn(round, this.#thresholdMs / (aside ? 2 : 1), busy)",
+    file: "src/core/metadata/health/set-aside-verdicts.ts",
+    find: "round.slowness(this.#thresholdMs,",
+    replace: "round.slowness(this.#thresholdMs / (aside ? 2 : 1),",
     scenario: "distant-broker-is-taken-back",
     seeds: "cluster",
   },

@@ -349,8 +349,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: "hung-metadata-disk-keeps-leading",
     file: "src/server/quorum/raft-driver.ts",
-    find: "pendingMs > STUCK_MS",
-    replace: "pendingMs > 100 * STUCK_MS",
+    find: "pendingMs > SLOW.stuckMs",
+    replace: "pendingMs > 100 * SLOW.stuckMs",
     scenario: "hung-controller",
     seeds: "quorum",
   },

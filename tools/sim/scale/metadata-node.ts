@@ -89,7 +89,7 @@ export async function startMetadataNode(
     voters: config.voters,
     electionTimeoutMs: config.electionTimeoutMs,
     reconnectGraceMs: config.sessionReconnectMs,
-    lostSessions: controller?.lostSessions,
+    health: () => controller?.health,
     snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
     clusterId: undefined,
     stateMachine: loader ?? indexOnly,

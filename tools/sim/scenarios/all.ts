@@ -65,6 +65,7 @@ import { lostMachines } from "./quorum/lost-machines.ts";
 import { lostMetadataTail } from "./quorum/lost-metadata-tail.ts";
 import { oneWayVoter } from "./quorum/one-way-voter.ts";
 import { partialPartition } from "./quorum/partial-partition.ts";
+import { SLOW_CONTROLLERS } from "./quorum/slow-controller.ts";
 import { unopenedTerm } from "./quorum/unopened-term.ts";
 import { voteAndPowerLoss } from "./quorum/vote-and-power-loss.ts";
 import { VOTER_CHANGES } from "./quorum/voter-changes.ts";
@@ -236,6 +237,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
   ...SET_ASIDE_SCENARIOS,
+  ...SLOW_CONTROLLERS,
   ...BACKUP_SCENARIOS,
   ...QUEUE_OPERATION_SCENARIOS,
   ...QUEUE_SCENARIOS,

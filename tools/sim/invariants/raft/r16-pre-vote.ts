@@ -1,7 +1,7 @@
 /**
  * R16, pre-votes are harmless: a request changes neither the term nor the stored state of its
  * receiver. A node refuses it if it leads, or has just heard from a leader over a connection that is
- * still open. Source: Ongaro 2014, section 9.6.
+ * still open, unless it has judged that leader to be slow. Source: Ongaro 2014, section 9.6.
  */
 import type { HardState } from "../../../../src/core/raft/state.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
@@ -31,7 +31,7 @@ export function preVoteHarmless(context: RunContext): Invariant {
     if (status?.role === "leader") return true;
     const last = heard.get(node);
     // It may have begun to campaign, and not have said so yet.
-    if (last === undefined || status === undefined) return false;
+    if (last === undefined || status === undefined || status.hasSlowLeader) return false;
     if (context.nodeOf(status.leaderId) !== last.leader) return false;
     return context.world.nowMs - last.atMs < justHeardMs;
   }

@@ -1,5 +1,5 @@
 /** One broker is slow or unreachable, and the other two do the work. */
-import { type BrokerId, NONE } from "../../../../src/core/model/ids.ts";
+import type { BrokerId } from "../../../../src/core/model/ids.ts";
 import { distanceOf } from "../../../../src/simulation/world/network/sim-links.ts";
 import { beginLasting } from "../../faults/lasting-faults.ts";
 import type { Scenario } from "../scenario.ts";
@@ -107,72 +107,6 @@ const reassignment = scenario(
   },
 );
 
-const slowController = scenario(
-  "controller-on-a-thin-link-resigns",
-  "the controller's link is so thin that its commits take seconds: it sets itself aside and resigns",
-  { brokers: 3, voters: 3, replicas: [1, 2, 3] },
-  async (script) => {
-    const on = script.controller;
-    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 4_000 });
-    const producer = script.clients.producer();
-    for (let index = 0; script.said(/^resigning as controller/).length === 0; index++) {
-      script.expect("it resigns within 60 s", index < 120);
-      script.send(`m${index}`, { producer });
-      await script.wait(500);
-    }
-    const role = script.cluster.quorumOf(script.cluster.nodeOf(on))?.role;
-    script.expect("it steps down, before its followers find it late", role !== "leader");
-    const isOut = () => script.controller !== on && !script.partition.isr.includes(on);
-    await script.until("the next controller takes it out of the ISR", isOut, 40_000);
-    heal();
-  },
-);
-
-const lateController = scenario(
-  "late-appends-hold-off-no-election",
-  "the controller's messages queue up on its link: its followers drop them, and elect another",
-  { brokers: 4, voters: 3, replicas: [1, 2, 3, 4] },
-  async (script) => {
-    const on = script.controller;
-    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 3_400 });
-    const producer = script.clients.producer();
-    for (let index = 0; script.said(/^resigning as controller/).length === 0; index++) {
-      script.expect("it resigns within 60 s", index < 120);
-      script.send(`m${index}`, { producer });
-      await script.wait(500);
-    }
-    const isReplaced = () => ![on, NONE].includes(script.controller);
-    await script.until("another is elected once the appends are 10 s late", isReplaced, 12_000);
-    await script.wait(60_000);
-    const closers = script.said(/arrive late/).map(({ node }) => node);
-    const hasLeft = closers.includes(script.cluster.nodeOf(on));
-    script.expect("its own queue is no reason to leave the new leader", !hasLeft);
-    heal();
-  },
-);
-
-const neededController = scenario(
-  "controller-on-a-thin-link-stays-if-needed",
-  "the controller is set aside and commits slowly, but a voter is dead: nobody could replace it",
-  { brokers: 4, voters: 3, replicas: [1, 2, 3, 4] },
-  async (script) => {
-    const on = script.controller;
-    const dead = on === 1 ? 2 : 1;
-    await script.stop(dead);
-    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 3_000 });
-    const producer = script.clients.producer();
-    for (let index = 0; index < 240; index++) {
-      script.send(`m${index}`, { producer });
-      await script.wait(500);
-      script.expectEqual("its late messages leave it the controller", script.controller, on);
-    }
-    script.expect("it is set aside", script.said(/^setting a broker aside/).length > 0);
-    script.expectEqual("resignations", script.said(/^resigning as controller/), []);
-    heal();
-    script.start(dead);
-  },
-);
-
 const rareHeartbeats = scenario(
   "rare-heartbeats-are-no-silence",
   "a slow broker sends far fewer heartbeats than the controller would: it still returns when well",
@@ -235,6 +169,21 @@ const fencedAgainAndAgain = scenario(
       runMs: 4_000,
     });
     await expectSetAside(script, C);
+    heal();
+  },
+);
+
+const fencedJustSo = scenario(
+  "briefly-fenced-broker-is-set-aside",
+  "a follower's pauses just exceed the session timeout, so its peers never get to time it: it is set aside",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const fault = { kind: "pauses", on: C, pauseMs: 2_600, runMs: 150 } as const;
+    const heal = beginLasting(script.cluster, fault);
+    const reasons = () =>
+      script.said(/^setting a broker aside/).map(({ fields }) => fields?.reason);
+    await write(script, 30_000, () => reasons().length > 0);
+    script.expectEqual("the reasons", reasons(), ["it keeps being fenced"]);
     heal();
   },
 );
@@ -339,13 +288,11 @@ export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   slowLeader,
   laggingMember,
   reassignment,
-  slowController,
-  lateController,
-  neededController,
   rareHeartbeats,
   tooRareHeartbeats,
   pausingController,
   fencedAgainAndAgain,
+  fencedJustSo,
   unreachableLeader,
   neededWhileStuck,
   secondBrokerStops,

@@ -1,12 +1,12 @@
 /** Moves leaderships away from brokers that are set aside, or that their followers cannot reach. */
 import { type BrokerId, NONE } from "../../../model/ids.ts";
-import type { BrokerVerdicts } from "../../broker-verdicts.ts";
+import type { SetAsideVerdicts } from "../../health/set-aside-verdicts.ts";
 import type { MetadataImage } from "../../image.ts";
 import { configuredMinIsr, effectiveMinIsr } from "../../image-configs.ts";
 import { changePartition, electableIn, withEnd } from "../../partition-change.ts";
 import type { MetadataRecord, PartitionState } from "../../records.ts";
 
-type Verdicts = Pick<BrokerVerdicts, "setAside" | "reaches" | "hasFailed">;
+type Verdicts = Pick<SetAsideVerdicts, "setAside" | "reaches" | "hasFailed">;
 
 /** Changes at most `limit` partitions. Every election is clean, and no partition loses its leader. */
 export function decideHandOver(
@@ -46,10 +46,13 @@ export function decideHandOver(
 }
 
 /** A view for planned elections, which pass over a broker that is shutting down. */
-export function withoutPreference(image: MetadataImage, ids: readonly BrokerId[]): MetadataImage {
-  if (ids.length === 0) return image;
+export function withoutPreference(
+  image: MetadataImage,
+  setAside: Verdicts["setAside"],
+): MetadataImage {
+  if (setAside.length === 0) return image;
   const brokers = new Map(image.brokers);
-  for (const id of ids) {
+  for (const { brokerId: id } of setAside) {
     const broker = brokers.get(id);
     if (broker !== undefined) brokers.set(id, { ...broker, inControlledShutdown: true });
   }

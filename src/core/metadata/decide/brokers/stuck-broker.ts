@@ -30,7 +30,8 @@ export function decideStuckBroker(
   if (broker === undefined || broker.fenced || ![...faster].some(isBetter)) return [];
   const isSpare = (state: PartitionState, topic: TopicImage): boolean => {
     const minIsr = effectiveMinIsr(configuredMinIsr(image, topic.name), state);
-    return pendingMs > SLOW.disk.hungMs || state.replicas.filter(isBetter).length >= minIsr;
+    // Slow writes are better than failed ones, until they time out anyway.
+    return pendingMs > SLOW.lastingMs || state.replicas.filter(isBetter).length >= minIsr;
   };
   const canLeave = (state: PartitionState, topic: TopicImage): boolean => {
     if (![...state.isr, ...state.elr].some(isBetter)) return false;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { BrokerLiveness } from "../../../../src/server/controller/broker-liveness.ts";
+import { BrokerLiveness } from "../../../../../src/core/metadata/health/liveness.ts";
 
 const TIMES = { heartbeatIntervalMs: 250, sessionTimeoutMs: 2_000, sessionReconnectMs: 150 };
 const BROKER = { brokerId: 1, incarnationId: "life" };

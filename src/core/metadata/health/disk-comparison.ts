@@ -1,8 +1,11 @@
-/** Compares the disk of a broker whose storage is stuck with those of the other brokers. */
+/**
+ * Compares the disk of a broker whose storage is stuck with those of the other brokers. On a busy machine
+ * or volume all are slow, and every handover would only add load.
+ */
 
-import type { Heartbeat } from "../../core/metadata/session-messages.ts";
-import type { BrokerId } from "../../core/model/ids.ts";
-import { isMuchFaster } from "../../core/model/slow-disk.ts";
+import type { BrokerId } from "../../model/ids.ts";
+import { isMuchFaster } from "../../model/slow-brokers.ts";
+import type { Heartbeat } from "../session-messages.ts";
 
 export interface DiskComparison {
   readonly faster: ReadonlySet<BrokerId>;

@@ -2,8 +2,10 @@
  * Tracks which brokers are alive, from the heartbeats on this voter's own streams. Every voter does
  * this, active or not, so that a new controller knows at once which brokers died with the old one.
  */
-import type { Heartbeat } from "../../core/metadata/session-messages.ts";
-import type { BrokerId, IncarnationId } from "../../core/model/ids.ts";
+
+import type { BrokerId, IncarnationId } from "../../model/ids.ts";
+import { SLOW } from "../../model/slow-brokers.ts";
+import type { Heartbeat } from "../session-messages.ts";
 
 export type Verdict = "alive" | "unheard" | "broken" | "silent";
 
@@ -26,9 +28,6 @@ export interface BrokerLivenessOptions {
 
 /** The news of the break and the heartbeat take one, TCP and HTTP/2 one each, and TLS up to two. */
 const RECONNECT_ROUND_TRIPS_COUNT = 5;
-
-/** For this long after a stall of its own, a voter takes the cluster's machines to be overloaded. */
-const OVERLOADED_MS = 10_000;
 
 export class BrokerLiveness {
   readonly #incarnations = new Map<string, Incarnation>();
@@ -94,14 +93,14 @@ export class BrokerLiveness {
     return lost;
   }
 
-  /** This process stalled. Brokers on equally busy machines get more time, up to twice as much. */
+  /** This process stalled. Brokers on equally busy machines get up to twice the time for a while. */
   stalled(lateMs: number, nowMs: number): void {
     if (2 * lateMs >= this.#extraMs(nowMs)) this.#stall = { atMs: nowMs, lateMs };
   }
 
   #extraMs(nowMs: number): number {
     const { atMs, lateMs } = this.#stall;
-    return nowMs - atMs < OVERLOADED_MS ? Math.min(2 * lateMs, this.#sessionTimeoutMs) : 0;
+    return nowMs - atMs < SLOW.lastingMs ? Math.min(2 * lateMs, this.#sessionTimeoutMs) : 0;
   }
 
   /** `unheard` means that the incarnation has never sent a heartbeat. The caller times that out. */
@@ -116,6 +115,11 @@ export class BrokerLiveness {
   isHeardSince(brokerId: BrokerId, incarnationId: IncarnationId, sinceMs: number): boolean {
     const incarnation = this.#incarnations.get(`${brokerId}/${incarnationId}`);
     return incarnation !== undefined && incarnation.lastHeardMs >= sinceMs;
+  }
+
+  /** The shortest recent round trip that the incarnation has reported, or 0. */
+  roundTripMs(brokerId: BrokerId, incarnationId: IncarnationId): number {
+    return this.#incarnations.get(`${brokerId}/${incarnationId}`)?.roundTripMs ?? 0;
   }
 
   /** Whether any incarnation of the broker, registered or not, has an open session. */

@@ -1,26 +1,26 @@
 import { expect, test } from "vitest";
-import { BrokerVerdicts } from "../../../../src/core/metadata/broker-verdicts.ts";
-import type { PeerReport } from "../../../../src/core/model/set-aside.ts";
+import { SetAsideVerdicts } from "../../../../../src/core/metadata/health/set-aside-verdicts.ts";
+import type { PeerReport } from "../../../../../src/core/model/set-aside.ts";
 
 /** Null stands for a silent broker. */
 type Reports = Record<number, Partial<PeerReport> | null>;
 
 /** Returns a function that repeats the reports for some seconds, and names who is then set aside. */
 function judge(thresholdMs = 50, registered = [1, 2, 3]) {
-  const verdicts = new BrokerVerdicts(thresholdMs, 0);
+  const verdicts = new SetAsideVerdicts(thresholdMs, 0);
   let nowMs = 0;
   return (seconds: number, reports: Reports = {}, incarnationId = "first"): number[] => {
     const ids = registered.filter((id) => reports[id] !== null);
-    const live = ids.map((id) => {
+    const rows = registered.map((id) => {
       // A broker reports a peer's pings only if it can compare them with another peer's.
       const peers = ids.length > 2 ? ids.filter((other) => other !== id) : [];
       const waits = peers.map((peer) => ping(peer, 2));
       const report = { waits, unreachable: [], cpuPercent: 5, ...reports[id] };
-      return [id, { incarnationId, report }] as const;
+      return [id, { incarnationId, isFenced: false, ...(ids.includes(id) && { report }) }] as const;
     });
     for (let second = 0; second < seconds; second++) {
       nowMs += 1_000;
-      verdicts.observe(registered, new Map(live), { monotonicMs: nowMs, wallMs: nowMs });
+      verdicts.observe(new Map(rows), { monotonicMs: nowMs, wallMs: nowMs });
     }
     return verdicts.setAside.map(({ brokerId }) => brokerId);
   };
@@ -109,14 +109,16 @@ test.each([
 );
 
 test("a new controller with a higher threshold takes a distant broker back", () => {
-  const verdicts = new BrokerVerdicts(100, 0);
+  const verdicts = new SetAsideVerdicts(100, 0);
   verdicts.adopt([
     { brokerId: 3, cause: "response", reason: "", sinceMs: 0, timesCount: 1, recovering: false },
   ]);
   const report = { waits: [ping(3, 70)], unreachable: [], cpuPercent: 0 };
-  const live = new Map([1, 2, 3].map((id) => [id, { incarnationId: "first", report }]));
+  const live = new Map(
+    [1, 2, 3].map((id) => [id, { incarnationId: "first", isFenced: false, report }]),
+  );
   const counts = [5_000, 10_000, 15_000, 20_000].map((nowMs) => {
-    verdicts.observe([1, 2, 3], live, { monotonicMs: nowMs, wallMs: nowMs });
+    verdicts.observe(live, { monotonicMs: nowMs, wallMs: nowMs });
     return verdicts.setAside.length;
   });
   expect(counts).toEqual([1, 1, 1, 0]);
@@ -149,27 +151,23 @@ test("a slow broker returns if the third broker is unregistered", () => {
   expect(run(20)).toEqual([]);
 });
 
-test("a disk that hangs again and again is set aside", () => {
-  const verdicts = new BrokerVerdicts(50, 0);
-  const report = { waits: [], unreachable: [], cpuPercent: 0 };
-  const live = new Map([[3, { incarnationId: "first", report }]]);
-  for (const nowMs of [5_000, 10_000, 15_000, 20_000]) {
-    verdicts.onHungDisk(3);
-    verdicts.observe([1, 2, 3], live, { monotonicMs: nowMs, wallMs: nowMs });
-  }
-  expect(verdicts.setAside).toMatchObject([{ brokerId: 3, cause: "disk", sinceMs: 20_000 }]);
-});
-
 test.each([
-  [1, []],
-  [5, [3]],
-])("in %d fencings of a broker that is never heard for long, sets aside %j", (count, expected) => {
-  const verdicts = new BrokerVerdicts(50, 0);
-  const report = { waits: [], unreachable: [], cpuPercent: 0 };
-  const live = new Map([1, 2].map((id) => [id, { incarnationId: "first", report }]));
-  for (let second = 1; second <= 40; second++) {
-    if (second % 5 === 1 && second < 5 * count) verdicts.onFenced(3);
-    verdicts.observe([1, 2, 3], live, { monotonicMs: 1_000 * second, wallMs: 0 });
-  }
-  expect(verdicts.setAside.map(({ brokerId }) => brokerId)).toEqual(expected);
-});
+  [1, false, []],
+  [5, false, [{ brokerId: 3, cause: "response", reason: "it keeps being fenced" }]],
+  [4, true, [{ brokerId: 3, cause: "disk", reason: "its disk keeps hanging", sinceMs: 20_000 }]],
+])(
+  "judges %d fencings of a broker that is never timed, with a stuck disk: %s",
+  (count, isStuck, expected) => {
+    const verdicts = new SetAsideVerdicts(50, 0);
+    const report = { waits: [], unreachable: [], cpuPercent: 0 };
+    const row = { incarnationId: "first", isFenced: false };
+    for (let second = 1; second <= 40; second++) {
+      const isFenced = second % 5 === 2 && second < 5 * count;
+      const rows = new Map(
+        [1, 2, 3].map((id) => [id, id < 3 ? { ...row, report } : { ...row, isFenced, isStuck }]),
+      );
+      verdicts.observe(rows, { monotonicMs: 1_000 * second, wallMs: 1_000 * second });
+    }
+    expect(verdicts.setAside).toMatchObject(expected);
+  },
+);

@@ -63,10 +63,9 @@ export class ReplicationFetchers {
     return lost;
   }
 
-  /** Since when the partitions that this broker follows from the leader have had no stream. */
+  /** Since when this broker has failed to open a stream to the leader. */
   brokenSinceMs(leaderId: BrokerId): number | undefined {
-    const fetcher = this.#fetchers.get(leaderId);
-    return fetcher?.size === 0 ? undefined : fetcher?.brokenSinceMs;
+    return this.#fetchers.get(leaderId)?.brokenSinceMs;
   }
 
   /** Reopens a stream if the leader's address or this broker's epoch has changed. */
@@ -75,11 +74,15 @@ export class ReplicationFetchers {
     this.#image = image;
     for (const leaderId of this.#idle) {
       const fetcher = this.#fetchers.get(leaderId);
+      // A stream that cannot connect to a live broker keeps trying. The failed link would otherwise seem
+      // repaired once that broker's partitions have moved, and they would move back.
+      const isLive = image.brokers.get(leaderId)?.fenced === false;
+      if (isLive && fetcher?.brokenSinceMs !== undefined) continue;
+      this.#idle.delete(leaderId);
       if (fetcher?.size !== 0) continue;
       fetcher.close();
       this.#fetchers.delete(leaderId);
     }
-    this.#idle.clear();
     if (!brokersChanged) return;
     for (const [leaderId, fetcher] of [...this.#fetchers]) {
       const address = this.#addressOf(leaderId);

@@ -226,4 +226,12 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     scenario: "late-appends-hold-off-no-election",
     seeds: "cluster",
   },
+  {
+    name: "idle-stream-hides-a-failed-link",
+    file: "src/server/replication/fetchers.ts",
+    find: "isLive &&",
+    replace: "false &&",
+    scenario: "failed-link-outlasts-its-partitions",
+    seeds: "cluster",
+  },
 ];

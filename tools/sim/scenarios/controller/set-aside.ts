@@ -215,6 +215,23 @@ const unreachableLeader = scenario(
   },
 );
 
+const onlyReplicationFails = scenario(
+  "failed-link-outlasts-its-partitions",
+  "only the followers' connections to a leader fail: it stays set aside although nobody fetches from it any more",
+  { ...DEDICATED_CONTROLLER, overrides: BALANCING },
+  async (script) => {
+    const links = [B, C].map((from) => [from, A] as const);
+    const fault = { kind: "link", links, what: "new connections", how: "refused" } as const;
+    await write(script, 2_000);
+    const heal = beginLasting(script.cluster, fault);
+    await script.until("another broker leads", () => script.leader !== A, 15_000);
+    await script.wait(40_000);
+    script.expectEqual("returns", script.said(/^taking a broker back/).length, 0);
+    heal();
+    await script.untilLeader(A, 30_000);
+  },
+);
+
 const neededWhileStuck = scenario(
   "needed-broker-is-not-fenced",
   "a disk hangs for 4 s just when its broker has to step in for a dead one: the broker stays unfenced",
@@ -294,6 +311,7 @@ export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   fencedAgainAndAgain,
   fencedJustSo,
   unreachableLeader,
+  onlyReplicationFails,
   neededWhileStuck,
   secondBrokerStops,
   nothingToTruncate,

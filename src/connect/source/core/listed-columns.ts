@@ -52,8 +52,11 @@ export function listedNames(described: readonly string[], lists: Lists): Listed 
     }
     const places = namesAt(index, described, lists);
     const named = places.filter((each) => each === former.name || each === name);
-    // The new name may still be that of a column that was left out.
-    const isContested = named.length > 1 || sentNames(copied.layout).includes(name);
+    // Until the migrations have ended, the new name may be that of a column that is left out.
+    const isContested =
+      named.length > 1 ||
+      sentNames(copied.layout).includes(name) ||
+      described.join("\0") !== sentNames(now).join("\0");
     if (places.length === 1) names.add(places[0]!);
     else if (named.length === 0 || (isContested && !named.every(wasCopied))) doubtful.push(name);
     else for (const each of named) names.add(each);

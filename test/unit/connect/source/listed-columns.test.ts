@@ -39,6 +39,7 @@ it.each([
   ["after those", "id s a", "id a", "id - b n", "id b", "id b n", "id b"],
   ["a third name among those", "id s a", "id a", "id - b n", "id b", "id t n", "id ?b"],
   ["a secret still has its new name", "id s a x", "id a", "id - s -", "id s", "id s t", "id ?s"],
+  ["a passing secret has its new name", "id x a", "id a", "id - s -", "id s", "id t s", "id ?s"],
   ["an unlisted rename before those", "id s a", "id a", "id - b n", "id b", "id u a", "id a"],
   ["before a swap and an addition", "id a n", "id a n", "id - a x", "id a", "id a n", "id a n"],
   ["after a swap and an addition", "id a n", "id a n", "id - a x", "id a", "id a x", "id a"],

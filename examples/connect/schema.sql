@@ -55,7 +55,8 @@ CREATE TABLE outbox (
   value jsonb,
   headers jsonb,
   deliver_at timestamptz,
-  error text
+  error text,
+  token uuid NOT NULL DEFAULT gen_random_uuid()
 );
 
 -- These reach the topics through the snapshot.

@@ -4,7 +4,7 @@ import { recordsOf, useWorld } from "./support.ts";
 
 const world = useWorld();
 const OUTBOX = `CREATE TABLE outbox (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, topic text NOT NULL DEFAULT '$name',
-  key text, value jsonb, headers jsonb, deliver_at timestamptz, error text);`;
+  key text, value jsonb, headers jsonb, deliver_at timestamptz, error text, token uuid NOT NULL DEFAULT gen_random_uuid());`;
 const outbox = { outbox: "outbox" };
 const values = async (topic: string) =>
   (await recordsOf(world, topic)).map(({ value }) => `${value}`);
@@ -72,9 +72,7 @@ it("sends a row as its transaction left it, and one whose error is cleared", asy
   await expect
     .poll(() => test.sql("SELECT key FROM outbox WHERE error <> ''"))
     .toEqual([{ key: "b" }]);
-  expect(run.stderr).not.toContain("too late");
   await test.sql("UPDATE outbox SET topic = DEFAULT, error = NULL");
-  await run.until("it warns", () => run.stderr.includes("was updated too late"));
   await run.until("all are sent", async () => (await test.sql("SELECT FROM outbox")).length === 0);
   const records = await recordsOf(world, test.name);
   expect(records.map(({ key, value }) => `${key} ${value!.length}`)).toEqual([
@@ -84,20 +82,38 @@ it("sends a row as its transaction left it, and one whose error is cleared", asy
   expect(await values("elsewhere")).toEqual([]);
 });
 
-it("sends a new row that has the id of the last one, as after a restore", async () => {
+it("sends what a transaction has filled in after its first part, and no row that was cancelled in a backlog", async () => {
+  const test = await sourceCase(world, OUTBOX, outbox);
+  await (await test.follow()).stop();
+  await test.sql(`INSERT INTO outbox (value) SELECT to_jsonb(repeat('x', 500000)) FROM generate_series(1, 80);
+    UPDATE outbox SET value = to_jsonb(id)`);
+  await test.sql("UPDATE outbox SET error = 'cancelled' WHERE id > 3");
+  const run = await test.follow();
+  await run.until(
+    "they are sent",
+    async () => (await test.sql("SELECT FROM outbox")).length === 77,
+  );
+  await test.sql("INSERT INTO outbox (value) VALUES ('0')");
+  await expect.poll(() => values(test.name)).toEqual(["1", "2", "3", "0"]);
+});
+
+it("sends a new row that has the id and the content of the last one, as after a restore", async () => {
   const test = await sourceCase(world, OUTBOX, outbox);
   const run = await test.follow();
   await test.sql("INSERT INTO outbox (value) VALUES ('1')");
   await expect.poll(() => test.sql("SELECT FROM outbox"), { interval: 10 }).toEqual([]);
   await run.stop("SIGKILL");
-  await test.sql("ALTER TABLE outbox ALTER id RESTART; INSERT INTO outbox (value) VALUES ('2')");
+  await test.sql("ALTER TABLE outbox ALTER id RESTART; INSERT INTO outbox (value) VALUES ('1')");
   await expect.poll(async () => (await test.command("drop", test.file, test.name)).code).toBe(0);
   await test.follow();
-  expect(await values(test.name)).toEqual(["1", "2"]);
+  expect(await values(test.name)).toEqual(["1", "1"]);
 });
 
-it("demands a zone for deliver_at", async () => {
-  const test = await sourceCase(world, OUTBOX.replace("timestamptz", "timestamp(3)"), outbox);
+it.each([
+  ["a zone for deliver_at", OUTBOX.replace("timestamptz", "timestamp(3)")],
+  ["a token", `${OUTBOX} ALTER TABLE outbox DROP token`],
+])("demands %s", async (_, schema) => {
+  const test = await sourceCase(world, schema, outbox);
   await test.sql((await test.refusal()).match(/ALTER TABLE.*;/)![0]);
   const { stdout } = await test.command(test.file, "--check", "--output", "json");
   expect(JSON.parse(stdout)).toEqual([{ name: test.name, ready: true, findings: [] }]);
@@ -119,7 +135,9 @@ it("sends each row once after a kill before the deletion, and after a lost slot"
   await run.stop("SIGKILL");
   await test.sql(`SELECT pg_terminate_backend(pid, 10000) ${waiting}`);
   await locker.query("SELECT pg_advisory_unlock(1)");
-  await test.sql("INSERT INTO outbox (value) VALUES ('2')");
+  await test.sql(
+    "ALTER TABLE outbox ALTER key TYPE bytea USING NULL; INSERT INTO outbox (value) VALUES ('2')",
+  );
   expect((await test.command("drop", test.file, test.name)).code).toBe(0);
   expect(await test.sql("SELECT FROM outbox")).toHaveLength(2);
   await test.follow();

@@ -50,7 +50,7 @@ ${TABLES.map((table) => `ALTER TABLE ${table} REPLICA IDENTITY FULL;`).join("\n"
 ${GUARD_SQL}
 CREATE TABLE outbox (
   id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, topic text NOT NULL, key text, value jsonb,
-  headers jsonb, deliver_at timestamptz, error text);
+  headers jsonb, deliver_at timestamptz, error text, token uuid NOT NULL DEFAULT gen_random_uuid());
 CREATE SEQUENCE fresh_keys START 1000000;
 
 CREATE FUNCTION write_document(n int, seed int) RETURNS void LANGUAGE sql AS $$

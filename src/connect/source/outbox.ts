@@ -1,20 +1,20 @@
 /**
- * Sends the rows of an outbox table to the topics that they name. A row is deleted after its record is
+ * Sends the rows of an outbox table to the topics that they name. The stream gives their order, and the table their
+ * content, because a transaction may update a row long after inserting it. A row is deleted after its record is
  * committed, so the table holds exactly what is still to be sent, even if the slot is lost. A row that
  * cannot be sent stays, with the reason in its column `error`.
  */
-import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Client, escapeLiteral } from "pg";
+import type { Client } from "pg";
 import type { RecordInput } from "../../client/index.ts";
 import { nameOf, partsOf } from "../../core/base/json-spans.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Context } from "../connector.ts";
 import { causeOf } from "../runner.ts";
 import { ensureTopics } from "../topics.ts";
-import { type RowChange, type Tuple, UNCHANGED } from "./core/pgoutput.ts";
+import type { Tuple } from "./core/pgoutput.ts";
 import type { TypedColumn } from "./row-shape.ts";
-import type { Handled, SourceState } from "./state.ts";
+import type { SourceState } from "./state.ts";
 import { isoTime } from "./values.ts";
 import type { Writer } from "./writer.ts";
 
@@ -22,17 +22,17 @@ import type { Writer } from "./writer.ts";
 const OF_ROW =
   /^INVALID_(?:ARGUMENT|RECORD|TOPIC)|^(?:MESSAGE_TOO_LARGE|POLICY_VIOLATION|TOPIC_AUTHORIZATION_FAILED)$/;
 
-/** Each column's text, by its name. */
-type Fields = Readonly<Record<string, string | null | undefined>>;
+const BYTEA_OID = 17;
+/** The end of a random UUID, also of version 7. A commit's whole tokens would not fit its state. */
+const TOKEN_LENGTH = 12;
 
-/** A row that its transaction may still update. */
-interface Inserted {
-  columns: readonly TypedColumn[];
-  fields: Fields;
-  readonly xid: number | null;
+interface Version {
+  readonly columns: readonly Pick<TypedColumn, "name" | "type">[];
+  readonly tuple: Tuple;
 }
 
 interface Row {
+  /** See `identityOf`. */
   readonly id: string;
   readonly topic: string;
   readonly record: RecordInput;
@@ -45,7 +45,6 @@ export interface OutboxOptions {
   readonly state: SourceState;
   /** In quotes. */
   readonly table: string;
-  readonly system: string;
   /** Whether the topic is the connector's own, which a row must not change. */
   readonly isReserved: (topic: string) => boolean;
 }
@@ -53,53 +52,41 @@ export interface OutboxOptions {
 export class Outbox {
   readonly #options: OutboxOptions;
   readonly #existingTopics = new Set<string>();
-  #inserted: Inserted[] = [];
-  readonly #byId = new Map<string, Inserted>();
+  /** The rows to look up, in order. One that was inserted has that version, in case the application has deleted it. */
+  readonly #due = new Map<string, Version | undefined>();
+  readonly #xids = new Set<number>();
   #rows: Row[] = [];
   #refused: { readonly id: string; readonly error: string }[] = [];
-  #oid = 0;
 
   constructor(options: OutboxOptions) {
     this.#options = options;
   }
 
   get hasRows(): boolean {
-    return this.#inserted.length > 0;
+    return this.#due.size > 0;
   }
 
-  add(oid: number, columns: readonly TypedColumn[], tuple: Tuple, xid: number | null): void {
-    const row = { columns, fields: fieldsOf(columns, tuple), xid };
-    this.#oid = oid;
-    this.#inserted.push(row);
-    this.#byId.set(row.fields["id"]!, row);
-    this.#options.writer.reserve(tuple.reduce((sum, field) => sum + (field?.length ?? 0), 0));
+  /** `xid` is null for a row of a snapshot. */
+  add(version: Version, xid: number | null, isUpdate = false): void {
+    const id = identityOf(version);
+    if (this.#due.has(id) || textOf(version, "error") !== null) return;
+    this.#due.set(id, isUpdate ? undefined : version);
+    if (xid !== null) this.#xids.add(xid);
+    this.#options.writer.reserve(
+      version.tuple.reduce((sum, field) => sum + (field?.length ?? 0), 0),
+    );
   }
 
-  /** A row is sent as its own transaction left it. Returns false for an update that comes too late for that. */
-  update(
-    columns: readonly TypedColumn[],
-    { after, before }: RowChange,
-    xid: number | null,
-  ): boolean {
-    const fields = fieldsOf(columns, after!);
-    const row = this.#byId.get(fieldsOf(columns, before ?? after!)["id"]!);
-    // The connector's own updates set the error.
-    if (row === undefined || row.xid !== xid) return fields["error"] !== null;
-    Object.assign(row, { columns, fields: { ...row.fields, ...fields } });
-    this.#byId.set(row.fields["id"]!, row);
-    return true;
-  }
-
-  #write({ columns, fields }: Inserted): void {
-    const text = (name: string): string | null => fields[name] ?? null;
+  #write(id: string, version: Version): void {
+    const text = (name: string): string | null => textOf(version, name);
     const bytes = (name: string): Buffer | string | null => {
       const given = text(name);
-      return given !== null && columns.find((each) => each.name === name)?.type === "bytea"
+      return given !== null && version.columns.find((each) => each.name === name)?.type === "bytea"
         ? Buffer.from(given.slice(2), "hex")
         : given;
     };
     if (text("error") !== null) return;
-    const [id, topic, dueText] = [text("id")!, text("topic") ?? "", text("deliver_at")];
+    const [topic, dueText] = [text("topic") ?? "", text("deliver_at")];
     try {
       if (this.#options.isReserved(topic))
         throw new Error(`the topic ${topic} belongs to a connector`);
@@ -119,9 +106,12 @@ export class Outbox {
 
   /** Commits all that the writer has, without the rows that the brokers refuse. Then it cleans the table. */
   async commit(): Promise<void> {
-    const { context, state, system, writer } = this.#options;
-    for (const row of this.#inserted) this.#write(row);
-    const xids = [...new Set(this.#inserted.flatMap(({ xid }) => xid ?? []))];
+    const { context, state, writer } = this.#options;
+    const current = await this.#read();
+    for (const [id, inserted] of this.#due) {
+      const version = current.get(id) ?? inserted;
+      if (version !== undefined) this.#write(id, version);
+    }
     for (const [topic, rows] of this.#byTopic()) {
       if (this.#existingTopics.has(topic)) continue;
       await ensureTopics(context, [{ name: topic }]).then(
@@ -134,8 +124,7 @@ export class Outbox {
       const refused = [...Map.groupBy(this.#refused, ({ error }) => error)].map(
         ([error, rows]) => [error, rows.map(({ id }) => id)] as const,
       );
-      const digests = idsOf({ sent, refused }).map((id) => digestOf(this.#byId.get(id)!.fields));
-      state.set("handled", { system, oid: this.#oid, xids, sent, refused, digests });
+      state.set("handled", { sent, refused });
       try {
         await writer.commit();
         break;
@@ -146,67 +135,55 @@ export class Outbox {
       }
     }
     context.progress.refusedCount += this.#refused.length;
-    [this.#inserted, this.#rows, this.#refused] = [[], [], []];
-    this.#byId.clear();
-    const handled = state.get("handled")!;
-    if (!(await this.#apply(handled))) {
-      await this.#awaitVisible(handled);
-      await this.#apply(handled);
-    }
+    [this.#rows, this.#refused] = [[], []];
+    this.#due.clear();
+    this.#xids.clear();
+    await this.clean();
+  }
+
+  /** Deletes or marks the rows of the last commit. After a crash, it is the first step. */
+  async clean(): Promise<void> {
+    const { client, state, table } = this.#options;
+    const { refused = [], sent = [] } = state.get("handled") ?? {};
+    if (sent.length + refused.length === 0) return;
+    const isRow = `o.id = split_part(r.id, '/', 1)::int8
+      AND coalesce(right(o.token::text, ${TOKEN_LENGTH}), '') = split_part(r.id, '/', 2)`;
+    await client.query(
+      `WITH deleted AS (DELETE FROM ${table} AS o USING unnest($1::text[]) AS r (id) WHERE ${isRow})
+      UPDATE ${table} AS o SET error = r.error FROM unnest($2::text[], $3::text[]) AS r (id, error) WHERE ${isRow}`,
+      [
+        sent,
+        refused.flatMap(([, ids]) => ids),
+        refused.flatMap(([error, ids]) => ids.map(() => error)),
+      ],
+    );
     state.set("handled", undefined);
   }
 
-  /**
-   * Deletes or marks the rows of the last commit before a crash. It compares their contents, because
-   * a database that was restored meanwhile gives their ids to new rows.
-   */
-  async clean(): Promise<void> {
-    const { client, state, system, table } = this.#options;
-    const handled = state.get("handled");
-    if (handled === undefined) return;
-    if (handled.system === system) {
-      await this.#awaitVisible(handled);
-      const ids = idsOf(handled);
-      const digests = new Map(ids.map((id, at) => [id, handled.digests[at]]));
-      const { rows } = await client.query<Fields>({
+  /** The due rows that are in the table. */
+  async #read(): Promise<ReadonlyMap<string, Version>> {
+    const { client, context, table } = this.#options;
+    const ids = [...this.#due.keys()];
+    const read = async (): Promise<Map<string, Version>> => {
+      const { fields, rows } = await client.query<Tuple>({
         text: `SELECT * FROM ${table} WHERE id = ANY ($1::int8[])`,
-        values: [ids],
+        values: [`{${ids.map((id) => id.split("/")[0])}}`],
+        rowMode: "array",
         types: { getTypeParser: () => String },
       });
-      const same = new Set(
-        rows.flatMap((row) => (digests.get(row["id"]!) === digestOf(row) ? row["id"]! : [])),
-      );
-      const isSame = (id: string): boolean => same.has(id);
-      await this.#apply({
-        ...handled,
-        sent: handled.sent.filter(isSame),
-        refused: handled.refused.map(([error, each]) => [error, each.filter(isSame)]),
-      });
-    }
-    state.set("handled", undefined);
-  }
-
-  /** A transaction is replicated a moment before other sessions see it, or long before with a synchronous standby. */
-  async #awaitVisible({ xids }: Handled): Promise<void> {
-    const { client, context } = this.#options;
-    const running = `SELECT FROM pg_locks WHERE transactionid = ANY ('{${xids}}'::xid[])`;
+      const columns = fields.map(({ dataTypeID, name }) => ({
+        name,
+        type: dataTypeID === BYTEA_OID ? "bytea" : "",
+      }));
+      return new Map(rows.map((tuple) => [identityOf({ columns, tuple }), { columns, tuple }]));
+    };
+    const found = await read();
+    if (ids.every((id) => found.has(id) && textOf(found.get(id)!, "error") === null)) return found;
+    // A transaction is replicated a moment before other sessions see it, or long before with a synchronous standby.
+    const running = `SELECT FROM pg_locks WHERE transactionid = ANY ('{${[...this.#xids]}}'::xid[])`;
     while ((await client.query(running)).rowCount)
       await sleep(20, undefined, { signal: context.signal });
-  }
-
-  /** Returns whether it found every row. A table that was created again under the name has other rows. */
-  async #apply({ oid, refused, sent }: Handled): Promise<boolean> {
-    const { client, table } = this.#options;
-    const errors = refused.flatMap(([error, ids]) => ids.map(() => error));
-    const isSame = `${escapeLiteral(table)}::regclass = ${oid}::oid`;
-    const { rows } = await client.query(
-      `WITH deleted AS (DELETE FROM ${table} WHERE id = ANY ($1::int8[]) AND ${isSame} RETURNING 1),
-        marked AS (UPDATE ${table} AS o SET error = r.error FROM unnest($2::int8[], $3::text[]) AS r (id, error)
-          WHERE o.id = r.id AND ${isSame} RETURNING 1)
-      SELECT ((SELECT count(*) FROM deleted) + (SELECT count(*) FROM marked))::int AS found`,
-      [`{${sent}}`, refused.flatMap(([, ids]) => ids), errors],
-    );
-    return rows[0].found === sent.length + errors.length;
+    return await read();
   }
 
   #byTopic(): Map<string, Row[]> {
@@ -240,23 +217,13 @@ export class Outbox {
   }
 }
 
-/** Without the large values that an update has left unchanged. */
-function fieldsOf(columns: readonly TypedColumn[], tuple: Tuple): Fields {
-  const fields: Record<string, string | null> = {};
-  for (const [at, { name }] of columns.entries()) {
-    const text = tuple[at];
-    if (text !== UNCHANGED) fields[name] = text;
-  }
-  return fields;
+function textOf({ columns, tuple }: Version, name: string): string | null {
+  return tuple[columns.findIndex((column) => column.name === name)] ?? null;
 }
 
-function idsOf({ refused, sent }: Pick<Handled, "refused" | "sent">): string[] {
-  return [...sent, ...refused.flatMap(([, ids]) => ids)];
-}
-
-function digestOf(fields: Fields): string {
-  const content = ["topic", "key", "value", "headers", "deliver_at"].map((name) => fields[name]);
-  return hash("sha256", JSON.stringify(content), "base64url").slice(0, 8);
+/** `ID/TOKEN`. A restored database gives the same ids, and even contents, to new rows, but never the same tokens. */
+function identityOf(version: Version): string {
+  return `${textOf(version, "id")}/${textOf(version, "token")?.slice(-TOKEN_LENGTH) ?? ""}`;
 }
 
 /** A value that is no string keeps its JSON text. */

@@ -111,6 +111,11 @@ export function tableFindings(
       `ALTER TABLE ${name} ALTER deliver_at TYPE timestamptz USING deliver_at AT TIME ZONE 'UTC';`,
     );
     need(
+      table.columns.some((column) => column.name === "token" && column.typeOid === UUID_OID),
+      `${name} needs a random token in each row, because a restored database uses its ids again`,
+      `ALTER TABLE ${name} ADD ${TOKEN_SQL};`,
+    );
+    need(
       table.mayChange,
       `${user} may not delete the rows of ${name} that it has sent`,
       `GRANT UPDATE, DELETE ON ${name} TO ${role};`,
@@ -124,7 +129,7 @@ export function tableFindings(
     );
     need(part.isLogged, `${partName} is not logged`, `ALTER TABLE ${partName} SET LOGGED;`);
   }
-  // An outbox needs only its insertions, which are always whole, and the updates of their own transaction.
+  // An outbox's rows are read from the table.
   if (!isOutbox || table.parts.some(({ identity }) => identity !== "d"))
     findings.push(...wholeRowFindings(table, server));
   const left = table.columns.filter(
@@ -141,6 +146,8 @@ export function tableFindings(
 
 const INTEGER_OIDS = [20, 23];
 const TIMESTAMPTZ_OID = 1184;
+const UUID_OID = 2950;
+const TOKEN_SQL = "token uuid NOT NULL DEFAULT gen_random_uuid()";
 const OUTBOX_NEEDS = ["topic", "value", "error"];
 
 function outboxSql(name: string, role: string): string {
@@ -151,7 +158,8 @@ function outboxSql(name: string, role: string): string {
   value jsonb,
   headers jsonb,
   deliver_at timestamptz,
-  error text
+  error text,
+  ${TOKEN_SQL}
 );
 GRANT SELECT, UPDATE, DELETE ON ${name} TO ${role};`;
 }

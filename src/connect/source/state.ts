@@ -12,15 +12,11 @@ import type { Position } from "./core/position.ts";
 const VERSION = 1;
 
 /** The rows of an outbox that have been committed, and may not have been deleted or marked yet. */
-export interface Handled {
-  readonly system: string;
-  readonly oid: number;
-  readonly xids: readonly number[];
+interface Handled {
+  /** Each as `ID/TOKEN`. */
   readonly sent: readonly string[];
   /** The ids for each reason. */
   readonly refused: readonly (readonly [error: string, ids: readonly string[]])[];
-  /** Of each row's content: first the sent ones, and then the refused ones. */
-  readonly digests: readonly string[];
 }
 
 export type TableKey = "outbox" | `topic ${string}`;

@@ -80,7 +80,6 @@ export class Tables {
           writer,
           state,
           table,
-          system: server.system,
           isReserved,
         });
       } else {
@@ -142,14 +141,9 @@ export class Tables {
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
     if (topic === undefined) {
-      if (change.kind === "insert")
-        this.#outbox!.add(change.oid, shape.columns, change.after!, origin.xid);
-      if (change.kind === "update" && !this.#outbox!.update(shape.columns, change, origin.xid)) {
-        this.#askForSnapshot(wanted);
-        this.#warn(
-          `a row of ${quoteTable(wanted)} was updated too late, after it was sent or refused. A snapshot sends it if it is still in the table. Insert a new row instead`,
-        );
-      }
+      const { after: tuple, kind } = change;
+      if (tuple !== undefined)
+        this.#outbox!.add({ columns: shape.columns, tuple }, origin.xid, kind === "update");
     } else if (!topic.change(shape, change, origin, !this.#partlyLogged.has(wanted))) {
       this.#skip(wanted);
     }
@@ -202,7 +196,7 @@ export class Tables {
     }
     if (topic === undefined) {
       for await (const tuples of batches()) {
-        for (const tuple of tuples) this.#outbox!.add(table.oid, typed, tuple, null);
+        for (const tuple of tuples) this.#outbox!.add({ columns: typed, tuple }, null);
         await pause();
       }
     } else {

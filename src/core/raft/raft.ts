@@ -273,7 +273,7 @@ export class Raft {
   }
 
   /**
-   * Reports that the connection to the leader broke. The node ignores the leader lease, and so can
+   * Reports that the connection to the leader broke, or that the leader is too slow. The node ignores the leader lease, and so can
    * grant votes, until the next message from that leader.
    */
   leaderUnreachable(): void {

@@ -322,8 +322,9 @@ export class Controller implements LeadershipListener {
     if (earlier === undefined) this.#endOlder(incarnationId);
     if (!this.#sessions.has(session)) return;
     const active = this.#active;
-    // The verdicts are not stored, so a voter that has restarted learns them from the brokers.
-    if (nowMs - (active?.sinceMs ?? nowMs) <= this.#config.sessionTimeoutMs)
+    // The verdicts are not stored, so a voter that has restarted learns them from the brokers. An
+    // established controller must not, or its own old verdicts would come back to it.
+    if (active === undefined || nowMs - active.sinceMs <= this.#config.sessionTimeoutMs)
       this.#judge.verdicts.adopt(heartbeat.setAside ?? []);
     if (active?.accepting === true) {
       this.#changes.start(active, "store a machine", decideLabels(active.image, heartbeat));

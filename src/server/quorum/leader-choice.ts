@@ -50,7 +50,7 @@ export class LeaderChoice {
     return this.#reach;
   }
 
-  /** Whether a majority has connected to this leader, and no other voter has a greater reach. */
+  /** Whether a majority has connected to this leader, and no voter that could take over has a greater reach. */
   isBestConnected(raft: Raft, nowMs: number): boolean {
     this.measure(raft);
     if (isUnreachable(this.#reach, raft.voters)) return false;

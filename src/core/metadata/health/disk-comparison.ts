@@ -9,7 +9,7 @@ import type { Heartbeat } from "../session-messages.ts";
 
 export interface DiskComparison {
   readonly faster: ReadonlySet<BrokerId>;
-  /** The other disks work, and none is much faster. False while there is no result to compare. */
+  /** No other disk is much faster. False while other nodes exist, but none has a test write's result yet. */
   readonly areAllSlow: boolean;
 }
 

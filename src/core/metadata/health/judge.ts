@@ -5,9 +5,9 @@
  * | Verdict | Evidence | After | Consequence |
  * |---|---|---|---|
  * | Dead | Its session is broken, or silent (`liveness.ts`) | 150 ms, or 2 s | It is fenced |
- * | Stuck | Its storage hangs, and another's is much faster (`disk-comparison.ts`) | 2 s | It is fenced once no partition needs it |
- * | Unreachable | A link between it and a running broker is down (`set-aside-verdicts.ts`) | 10 s | It leads no partition |
- * | Slow | Its peers wait much longer for it than for each other (`round.ts`) | 20 s out of 40 | It gives up its partitions, its spare seats in ISRs and the controller's role |
+ * | Stuck | Its storage hangs, and another's is much faster (`disk-comparison.ts`) | 2 s | It leaves its partitions, and is fenced once none needs it |
+ * | Unreachable | A link between it and a running broker is down (`set-aside-verdicts.ts`) | 10 s | It gives up its leaderships |
+ * | Slow | Its peers wait much longer for it than for each other (`round.ts`) | 20 s out of 40 | It gives up its leaderships, its spare seats in ISRs and the controller's role |
  *
  * A broker that is alive gives up only what a better one can take over. Every verdict leads only to ordinary
  * ISR changes and clean elections, so a wrong one loses no committed record. docs/internals/health.md has the reasons.

@@ -59,7 +59,8 @@ export function decideStuckBroker(
   });
   const change = { type: "broker-change", brokerId: id, brokerEpoch: broker.epoch } as const;
   if (!isNeeded && records.length < options.limit) return [...records, { ...change, fenced: true }];
-  // Without the mark, the leaders of idle partitions would add the broker back at once.
+  // The mark of a shutdown is the stored way to keep an unfenced broker out of ISRs. Without it, the leaders
+  // of idle partitions would add the broker back at once.
   const isMarked = broker.inControlledShutdown || records.length === 0;
   return isMarked ? records : [{ ...change, inControlledShutdown: true }, ...records];
 }

@@ -15,7 +15,8 @@ it("sends the rows that were there and those that commit, and deletes them", asy
   await test.sql("BEGIN; INSERT INTO outbox (value) VALUES ('0'); ROLLBACK");
   await test.sql("INSERT INTO outbox (value, deliver_at) VALUES ('4', now() + '1 s')");
   await test.sql(`INSERT INTO outbox (key, value, headers) VALUES ('k', '2', '{"a": "é", "n": 12345678901234567890}');
-    INSERT INTO outbox (value) VALUES ('3'); DELETE FROM outbox WHERE value = '3'`);
+    INSERT INTO outbox (value) VALUES ('3'), ('0'); DELETE FROM outbox WHERE value = '0'`);
+  await run.until("it warns", () => run.stderr.includes("deleted before their turn"));
   await run.until("all arrive", async () => (await values(test.name)).length === 4);
   expect((await values(test.name)).toSorted((a, b) => a.localeCompare(b))).toEqual([
     "1",
@@ -28,6 +29,7 @@ it("sends the rows that were there and those that commit, and deletes them", asy
   expect(keyed.headers.map(({ key, value }) => `${key}=${value}`)).toEqual([
     "a=é",
     "n=12345678901234567890",
+    expect.stringMatching(/^outbox.token=[\da-f-]{36}$/),
   ]);
   expect(records.find(({ value }) => `${value}` === "4")!.headers.map(({ key }) => key)).toContain(
     "ottla.scheduled.at",
@@ -107,6 +109,19 @@ it("sends a new row that has the id and the content of the last one, as after a 
   await expect.poll(async () => (await test.command("drop", test.file, test.name)).code).toBe(0);
   await test.follow();
   expect(await values(test.name)).toEqual(["1", "1"]);
+});
+
+it("refuses a row without a token", async () => {
+  const test = await sourceCase(
+    world,
+    `${OUTBOX} ALTER TABLE outbox ALTER token DROP NOT NULL`,
+    outbox,
+  );
+  await test.follow();
+  await test.sql("INSERT INTO outbox (value, token) VALUES ('1', NULL)");
+  await expect
+    .poll(() => test.sql("SELECT error FROM outbox"))
+    .toEqual([{ error: expect.stringContaining("token is null") }]);
 });
 
 it.each([

@@ -4,6 +4,7 @@
  * committed, so the table holds exactly what is still to be sent, even if the slot is lost. A row that
  * cannot be sent stays, with the reason in its column `error`.
  */
+import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "pg";
 import type { RecordInput } from "../../client/index.ts";
@@ -23,8 +24,9 @@ const OF_ROW =
   /^INVALID_(?:ARGUMENT|RECORD|TOPIC)|^(?:MESSAGE_TOO_LARGE|POLICY_VIOLATION|TOPIC_AUTHORIZATION_FAILED)$/;
 
 const BYTEA_OID = 17;
-/** The end of a random UUID, also of version 7. A commit's whole tokens would not fit its state. */
-const TOKEN_LENGTH = 12;
+/** Of a token's digest. A commit's whole tokens would not fit its state. */
+const DIGEST_LENGTH = 12;
+const TOKEN_HEADER = "outbox.token";
 
 interface Version {
   readonly columns: readonly Pick<TypedColumn, "name" | "type">[];
@@ -47,13 +49,14 @@ export interface OutboxOptions {
   readonly table: string;
   /** Whether the topic is the connector's own, which a row must not change. */
   readonly isReserved: (topic: string) => boolean;
+  readonly warn: (text: string) => void;
 }
 
 export class Outbox {
   readonly #options: OutboxOptions;
   readonly #existingTopics = new Set<string>();
-  /** The rows to look up, in order. One that was inserted has that version, in case the application has deleted it. */
-  readonly #due = new Map<string, Version | undefined>();
+  /** The rows to look up, in order. */
+  readonly #due = new Set<string>();
   readonly #xids = new Set<number>();
   #rows: Row[] = [];
   #refused: { readonly id: string; readonly error: string }[] = [];
@@ -67,14 +70,18 @@ export class Outbox {
   }
 
   /** `xid` is null for a row of a snapshot. */
-  add(version: Version, xid: number | null, isUpdate = false): void {
-    const id = identityOf(version);
-    if (this.#due.has(id) || textOf(version, "error") !== null) return;
-    this.#due.set(id, isUpdate ? undefined : version);
+  add(version: Version, xid: number | null): void {
+    if (textOf(version, "error") !== null) return;
+    this.#due.add(identityOf(version));
     if (xid !== null) this.#xids.add(xid);
     this.#options.writer.reserve(
       version.tuple.reduce((sum, field) => sum + (field?.length ?? 0), 0),
     );
+  }
+
+  /** Whether an update leaves a row to be sent that no lookup is due for, as one that clears its error does. */
+  isRevived(version: Version): boolean {
+    return textOf(version, "error") === null && !this.#due.has(identityOf(version));
   }
 
   #write(id: string, version: Version): void {
@@ -90,7 +97,9 @@ export class Outbox {
     try {
       if (this.#options.isReserved(topic))
         throw new Error(`the topic ${topic} belongs to a connector`);
-      const headers = headersOf(text("headers"));
+      if (text("token") === null)
+        throw new Error("token is null; give that column the default gen_random_uuid()");
+      const headers = [...headersOf(text("headers")), { key: TOKEN_HEADER, value: text("token") }];
       const record = {
         key: bytes("key"),
         value: bytes("value"),
@@ -106,11 +115,15 @@ export class Outbox {
 
   /** Commits all that the writer has, without the rows that the brokers refuse. Then it cleans the table. */
   async commit(): Promise<void> {
-    const { context, state, writer } = this.#options;
+    const { context, state, table, warn, writer } = this.#options;
     const current = await this.#read();
-    for (const [id, inserted] of this.#due) {
-      const version = current.get(id) ?? inserted;
+    for (const id of this.#due) {
+      const version = current.get(id);
       if (version !== undefined) this.#write(id, version);
+      else
+        warn(
+          `rows of ${table} were deleted before their turn, and are not sent. Leave deleting to the connector`,
+        );
     }
     for (const [topic, rows] of this.#byTopic()) {
       if (this.#existingTopics.has(topic)) continue;
@@ -147,7 +160,7 @@ export class Outbox {
     const { refused = [], sent = [] } = state.get("handled") ?? {};
     if (sent.length + refused.length === 0) return;
     const isRow = `o.id = split_part(r.id, '/', 1)::int8
-      AND coalesce(right(o.token::text, ${TOKEN_LENGTH}), '') = split_part(r.id, '/', 2)`;
+      AND left(encode(sha256(coalesce(o.token::text, '')::bytea), 'hex'), ${DIGEST_LENGTH}) = split_part(r.id, '/', 2)`;
     await client.query(
       `WITH deleted AS (DELETE FROM ${table} AS o USING unnest($1::text[]) AS r (id) WHERE ${isRow})
       UPDATE ${table} AS o SET error = r.error FROM unnest($2::text[], $3::text[]) AS r (id, error) WHERE ${isRow}`,
@@ -163,7 +176,7 @@ export class Outbox {
   /** The due rows that are in the table. */
   async #read(): Promise<ReadonlyMap<string, Version>> {
     const { client, context, table } = this.#options;
-    const ids = [...this.#due.keys()];
+    const ids = [...this.#due];
     const read = async (): Promise<Map<string, Version>> => {
       const { fields, rows } = await client.query<Tuple>({
         text: `SELECT * FROM ${table} WHERE id = ANY ($1::int8[])`,
@@ -221,14 +234,15 @@ function textOf({ columns, tuple }: Version, name: string): string | null {
   return tuple[columns.findIndex((column) => column.name === name)] ?? null;
 }
 
-/** `ID/TOKEN`. A restored database gives the same ids, and even contents, to new rows, but never the same tokens. */
+/** Its id and its token's digest. A restored database gives the same ids, and even contents, to new rows, but never the same tokens. */
 function identityOf(version: Version): string {
-  return `${textOf(version, "id")}/${textOf(version, "token")?.slice(-TOKEN_LENGTH) ?? ""}`;
+  const digest = hash("sha256", textOf(version, "token") ?? "").slice(0, DIGEST_LENGTH);
+  return `${textOf(version, "id")}/${digest}`;
 }
 
 /** A value that is no string keeps its JSON text. */
-function headersOf(json: string | null): RecordInput["headers"] {
-  if (json === null || json === "null") return undefined;
+function headersOf(json: string | null): { key: string; value: string | null }[] {
+  if (json === null || json === "null") return [];
   if (!json.trimStart().startsWith("{")) throw new Error("headers must be a JSON object");
   const parts = partsOf(json);
   return Array.from({ length: parts.length / 2 }, (_, at) => {

@@ -13,7 +13,7 @@ const VERSION = 1;
 
 /** The rows of an outbox that have been committed, and may not have been deleted or marked yet. */
 interface Handled {
-  /** Each as `ID/TOKEN`. */
+  /** Each as its id, a slash and its token's digest. */
   readonly sent: readonly string[];
   /** The ids for each reason. */
   readonly refused: readonly (readonly [error: string, ids: readonly string[]])[];

@@ -81,6 +81,7 @@ export class Tables {
           state,
           table,
           isReserved,
+          warn: (text) => this.#warn(text),
         });
       } else {
         const topicOptions = {
@@ -141,9 +142,12 @@ export class Tables {
     const { shape, wanted } = route;
     const topic = this.#topics.get(wanted);
     if (topic === undefined) {
-      const { after: tuple, kind } = change;
-      if (tuple !== undefined)
-        this.#outbox!.add({ columns: shape.columns, tuple }, origin.xid, kind === "update");
+      if (change.after === undefined) return;
+      const version = { columns: shape.columns, tuple: change.after };
+      // An update leaves out large values, so only a snapshot can read many such rows in bounded parts.
+      if (change.kind === "update" && this.#outbox!.isRevived(version))
+        this.#askForSnapshot(wanted);
+      else this.#outbox!.add(version, origin.xid);
     } else if (!topic.change(shape, change, origin, !this.#partlyLogged.has(wanted))) {
       this.#skip(wanted);
     }

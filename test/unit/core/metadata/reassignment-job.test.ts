@@ -204,7 +204,7 @@ it("a reassignment that ends at once passes over a broker that is set aside", ()
   const request = { partitions, allowReplicationFactorChange: true };
   cluster.run((image) =>
     decideReassignPartitions(image, request, {
-      forElections: (given) => withoutPreference(given, [3]),
+      forElections: (given) => withoutPreference(given, [{ brokerId: 3 }]),
     }),
   );
   expect(cluster.partition("wide", 0)).toMatchObject({ replicas: [3, 2], leader: 2 });
@@ -219,7 +219,7 @@ it("a job that replaces a repair passes over a broker that is set aside", () => 
   cluster.run((image) =>
     decideStartReassignment(image, request, {
       wallMs: 0,
-      forElections: (given) => withoutPreference(given, [2]),
+      forElections: (given) => withoutPreference(given, [{ brokerId: 2 }]),
     }),
   );
   expect(cluster.image.reassignmentJob?.id).toBe("job");

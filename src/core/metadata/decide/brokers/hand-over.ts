@@ -48,7 +48,7 @@ export function decideHandOver(
 /** A view for planned elections, which pass over a broker that is shutting down. */
 export function withoutPreference(
   image: MetadataImage,
-  setAside: Verdicts["setAside"],
+  setAside: readonly { readonly brokerId: BrokerId }[],
 ): MetadataImage {
   if (setAside.length === 0) return image;
   const brokers = new Map(image.brokers);

@@ -29,7 +29,7 @@ it("sends the rows that were there and those that commit, and deletes them", asy
   expect(keyed.headers.map(({ key, value }) => `${key}=${value}`)).toEqual([
     "a=é",
     "n=12345678901234567890",
-    expect.stringMatching(/^outbox.token=[\da-f-]{36}$/),
+    expect.stringMatching(/^ottla.outbox.token=[\da-f-]{36}$/),
   ]);
   expect(records.find(({ value }) => `${value}` === "4")!.headers.map(({ key }) => key)).toContain(
     "ottla.scheduled.at",

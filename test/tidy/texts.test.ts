@@ -178,6 +178,7 @@ it("error codes and settings named in the docs exist", () => {
     "decimal.handling.mode",
     "ottla.types",
     "ottla.json.nulls",
+    "ottla.outbox.token",
   ]);
   const misnamed = settings.filter(
     ([, key]) =>

@@ -26,7 +26,7 @@ const OF_ROW =
 const BYTEA_OID = 17;
 /** Of a token's digest. A commit's whole tokens would not fit its state. */
 const DIGEST_LENGTH = 12;
-const TOKEN_HEADER = "outbox.token";
+const TOKEN_HEADER = "ottla.outbox.token";
 
 interface Version {
   readonly columns: readonly Pick<TypedColumn, "name" | "type">[];

@@ -84,6 +84,22 @@ it("sends a row as its transaction left it, and one whose error is cleared", asy
   expect(await values("elsewhere")).toEqual([]);
 });
 
+it("keeps the order of commits while a cleared error waits for its snapshot", async () => {
+  const schema = `${OUTBOX} INSERT INTO outbox (value, error) VALUES ('3', 'held')`;
+  const test = await sourceCase(world, schema, outbox);
+  const run = await test.follow();
+  const open = await test.session();
+  await open.query("BEGIN; INSERT INTO outbox (value) VALUES ('2')");
+  await test.sql("UPDATE outbox SET error = NULL");
+  await run.until("it waits", () => run.stderr.split("taking a snapshot").length > 2);
+  await test.sql("INSERT INTO outbox (value) VALUES ('1')");
+  await open.query("COMMIT");
+  await run.until("all are sent", async () => (await test.sql("SELECT FROM outbox")).length === 0);
+  expect((await values(test.name)).filter((value) => value !== "3")).toEqual(["1", "2"]);
+  expect(await values(test.name)).toHaveLength(3);
+  expect(run.stderr).not.toContain("deleted before");
+});
+
 it("sends what a transaction has filled in after its first part, and no row that was cancelled in a backlog", async () => {
   const test = await sourceCase(world, OUTBOX, outbox);
   await (await test.follow()).stop();

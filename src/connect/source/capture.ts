@@ -166,8 +166,6 @@ export class Capture {
     context.log(
       `taking a snapshot of ${stale.map(quoteTable).join(", ")}, which waits for open transactions`,
     );
-    // Its rows stay in the table until they are sent, so the stream and the snapshot would both have them.
-    for (const wanted of stale) if (wanted.topic === undefined) tables.ignore(wanted);
     await inAttempt(context, async (attempt) => {
       const snapshot = await Snapshot.open(await this.#connect(true, attempt), settings.slot);
       await changes.follow(snapshot.lsn, () => false);

@@ -55,8 +55,8 @@ export interface OutboxOptions {
 export class Outbox {
   readonly #options: OutboxOptions;
   readonly #existingTopics = new Set<string>();
-  /** The rows to look up, in order. */
-  readonly #due = new Set<string>();
+  /** The rows to look up, in order, and whether each is a snapshot's, which the stream may have sent already. */
+  readonly #due = new Map<string, boolean>();
   readonly #xids = new Set<number>();
   #rows: Row[] = [];
   #refused: { readonly id: string; readonly error: string }[] = [];
@@ -72,7 +72,7 @@ export class Outbox {
   /** `xid` is null for a row of a snapshot. */
   add(version: Version, xid: number | null): void {
     if (textOf(version, "error") !== null) return;
-    this.#due.add(identityOf(version));
+    this.#due.set(identityOf(version), xid === null);
     if (xid !== null) this.#xids.add(xid);
     this.#options.writer.reserve(
       version.tuple.reduce((sum, field) => sum + (field?.length ?? 0), 0),
@@ -82,6 +82,24 @@ export class Outbox {
   /** Whether an update leaves a row to be sent that no lookup is due for, as one that clears its error does. */
   isRevived(version: Version): boolean {
     return textOf(version, "error") === null && !this.#due.has(identityOf(version));
+  }
+
+  /** A snapshot can have a row that other sessions do not see yet, and does not name its transaction. */
+  async awaitOpenTransactions(): Promise<void> {
+    const { rows } = await this.#options.client.query(
+      `SELECT DISTINCT transactionid::text AS xid FROM pg_locks WHERE granted AND transactionid IS NOT NULL
+        AND pid IN (SELECT pid FROM pg_locks WHERE relation = $1::regclass AND mode = 'RowExclusiveLock')`,
+      [this.#options.table],
+    );
+    await this.#awaitEnd(rows.map(({ xid }) => xid));
+  }
+
+  /** A transaction is replicated a moment before other sessions see it, or long before with a synchronous standby. */
+  async #awaitEnd(xids: readonly number[]): Promise<void> {
+    const { client, context } = this.#options;
+    const running = `SELECT FROM pg_locks WHERE transactionid = ANY ('{${xids}}'::xid[])`;
+    while ((await client.query(running)).rowCount)
+      await sleep(20, undefined, { signal: context.signal });
   }
 
   #write(id: string, version: Version): void {
@@ -117,14 +135,16 @@ export class Outbox {
   async commit(): Promise<void> {
     const { context, state, table, warn, writer } = this.#options;
     const current = await this.#read();
-    for (const id of this.#due) {
+    let deletedCount = 0;
+    for (const [id, isFromSnapshot] of this.#due) {
       const version = current.get(id);
       if (version !== undefined) this.#write(id, version);
-      else
-        warn(
-          `rows of ${table} were deleted before their turn, and are not sent. Leave deleting to the connector`,
-        );
+      else if (!isFromSnapshot) deletedCount++;
     }
+    if (deletedCount > 0)
+      warn(
+        `rows of ${table} were deleted before their turn, and are not sent. Leave deleting to the connector`,
+      );
     for (const [topic, rows] of this.#byTopic()) {
       if (this.#existingTopics.has(topic)) continue;
       await ensureTopics(context, [{ name: topic }]).then(
@@ -147,7 +167,7 @@ export class Outbox {
         if (this.#rows.length === sent.length) throw thrown;
       }
     }
-    context.progress.refusedCount += this.#refused.length;
+    context.progress.refusedCount += this.#refused.length + deletedCount;
     [this.#rows, this.#refused] = [[], []];
     this.#due.clear();
     this.#xids.clear();
@@ -175,8 +195,8 @@ export class Outbox {
 
   /** The due rows that are in the table. */
   async #read(): Promise<ReadonlyMap<string, Version>> {
-    const { client, context, table } = this.#options;
-    const ids = [...this.#due];
+    const { client, table } = this.#options;
+    const ids = [...this.#due.keys()];
     const read = async (): Promise<Map<string, Version>> => {
       const { fields, rows } = await client.query<Tuple>({
         text: `SELECT * FROM ${table} WHERE id = ANY ($1::int8[])`,
@@ -192,10 +212,7 @@ export class Outbox {
     };
     const found = await read();
     if (ids.every((id) => found.has(id) && textOf(found.get(id)!, "error") === null)) return found;
-    // A transaction is replicated a moment before other sessions see it, or long before with a synchronous standby.
-    const running = `SELECT FROM pg_locks WHERE transactionid = ANY ('{${[...this.#xids]}}'::xid[])`;
-    while ((await client.query(running)).rowCount)
-      await sleep(20, undefined, { signal: context.signal });
+    await this.#awaitEnd([...this.#xids]);
     return await read();
   }
 

@@ -160,13 +160,6 @@ export class Tables {
     }
   }
 
-  /** Leaves the table's changes to its next snapshot. */
-  ignore(wanted: WantedTable): void {
-    const { state } = this.#options;
-    state.set(keyOf(wanted), { ...state.get(keyOf(wanted))!, key: [], facts: [] });
-    this.#routes.clear();
-  }
-
   /** The topics must have exactly the changes before the snapshot. A table that has been replaced since is left for the next one. */
   async copy(wanted: WantedTable, snapshot: Snapshot, found: Survey, pause: Pause): Promise<void> {
     const { context, settings, state } = this.#options;
@@ -199,6 +192,7 @@ export class Tables {
       }
     }
     if (topic === undefined) {
+      await this.#outbox!.awaitOpenTransactions();
       for await (const tuples of batches()) {
         for (const tuple of tuples) this.#outbox!.add({ columns: typed, tuple }, null);
         await pause();
